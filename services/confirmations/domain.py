@@ -111,8 +111,6 @@ class Whole:
 
     outcome: Outcome
     version: Version
-    by_silence: bool = False
-    """It follows from the record not being among those that the confirmation names."""
 
 
 @dataclass(slots=True)
@@ -142,14 +140,21 @@ def settle(items: Sequence[Item], answers: Sequence[Answer], whole: Whole | None
             result.fates[answer.version] = Fate.UNCHANGED
         else:
             _match(items, answer, matched, result)
-    if whole and whole.by_silence and any(reason == C.C111 for _, reason in result.findings):
-        whole = None  # ESR was not silent about this reference: it spoke of somebody else
     result.items = [_settled(item, matched[item.position], whole, result) for item in items]
     return result
 
 
+def naming_others(items: Sequence[Item], answers: Sequence[Answer]) -> set[str]:
+    """Return the confirmation files that speak of somebody else under the reference of these items."""
+    return {answer.version.file for answer in answers if not answer.void and not _theirs(items, answer)}
+
+
+def _theirs(items: Sequence[Item], answer: Answer) -> list[Item]:
+    return [item for item in items if not answer.person_id or answer.person_id == item.person_id]
+
+
 def _match(items: Sequence[Item], answer: Answer, matched: Mapping[int, list[Answer]], result: Settled) -> None:
-    theirs = [item for item in items if not answer.person_id or answer.person_id == item.person_id]
+    theirs = _theirs(items, answer)
     typed = [item for item in theirs if answer.record_type in ("", item.record_type)]
     if not typed:
         result.findings.add((answer.version, C.C105 if theirs else C.C111))

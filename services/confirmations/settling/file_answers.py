@@ -1,28 +1,30 @@
 """What ESR's answers to a completion file as a whole say of its records, and what is odd about them. No I/O here."""
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 
 from services.confirmations.domain import Detail, FileAnswer, Outcome, Whole
 from shared.codes import ConfirmationCode as C
 
 
-def whole_file(heads: Sequence[FileAnswer], detail: Detail) -> Whole | None:
-    """Return what the newest answer to a file that says something of its records says of them; None when none does."""
+def whole_file(heads: Sequence[FileAnswer], detail: Detail, not_silent: Container[str] = ()) -> Whole | None:
+    """Return what the newest answer to a file that says something of its records says of them; None when none does.
+
+    ``not_silent``: confirmation files that name the records in question, and so do not confirm them by silence.
+    """
     found: Whole | None = None
     for head in sorted(heads, key=lambda one: (one.version.order, one.version.file)):
-        outcome = _implied(head, detail)
+        outcome = _implied(head, detail, silent=head.version.file not in not_silent)
         if outcome is not None and (found is None or found.outcome != outcome):
-            by_silence = detail == "exceptions_only" and outcome.state == "confirmed"
-            found = Whole(outcome, head.version, by_silence)
+            found = Whole(outcome, head.version)
     return found
 
 
-def _implied(head: FileAnswer, detail: Detail) -> Outcome | None:
+def _implied(head: FileAnswer, detail: Detail, *, silent: bool) -> Outcome | None:
     if head.status == "FAIL":
         return Outcome("rejected", head.code)
     if detail == "file_only":
         return Outcome("confirmed") if head.status == "SUCCESS" else None
-    if detail == "exceptions_only" and head.status in ("SUCCESS", "PARTIAL") and head.complete:
+    if detail == "exceptions_only" and head.status in ("SUCCESS", "PARTIAL") and head.complete and silent:
         # Where a refusal is missing, nobody knows which record it is about.
         return Outcome("confirmed") if head.seen[2] == head.counts[2] else None
     return None

@@ -1,7 +1,7 @@
 """Settles items under the locks of their completion files, tells what changed, and gives each line its fate."""
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Final
 
@@ -9,7 +9,7 @@ from sqlalchemy import Row
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations import locks
-from services.confirmations.domain import Detail, FileAnswer, Item, Outcome, Settled, Whole, settle
+from services.confirmations.domain import Detail, FileAnswer, Item, Outcome, Settled, naming_others, settle
 from services.confirmations.intake import CMC
 from services.confirmations.locks import FileKey
 from services.confirmations.metrics import count_refusals
@@ -27,6 +27,9 @@ REST: Final = 2000
 
 Lines = Mapping[FileKey, Collection[int]]
 """Lines heard of, by confirmation file."""
+
+Heads = Mapping[FileKey, Sequence[FileAnswer]]
+"""Answers to completion files as a whole, by completion file."""
 
 
 class Settler:
@@ -64,44 +67,44 @@ class Settler:
 
     async def _rest(self, unit: Unit, file: FileKey, position: int) -> int:
         await locks.sent_files(unit.connection, [file])
-        whole = (await self._wholes(unit.connection, [file])).get(file)
+        heads = await self._file_answers(unit.connection, [file])
+        whole = whole_file(heads.get(file, ()), self._detail(file))
         if whole is None:
             return -1
         rows = await settled_rows.without_answer(unit.connection, file, whole.version, position, REST)
-        await self._pairs(unit, {(*file, row.reference) for row in rows}, {file: whole})
+        await self._pairs(unit, {(*file, row.reference) for row in rows}, heads)
         return rows[-1].position if len(rows) == REST else -1
 
     async def _settle(self, unit: Unit, pairs: set[Pair], files: set[FileKey], found: Attributed) -> None:
         files = files | {pair[:2] for pair in pairs}
         known = await locks.sent_files(unit.connection, files)
         await found.write(unit.connection)
-        await self._pairs(unit, pairs, await self._wholes(unit.connection, files))
+        await self._pairs(unit, pairs, await self._file_answers(unit.connection, files))
         await self._heads(unit, {file for file, sent in known.items() if sent}, files)
 
-    async def _wholes(self, connection: AsyncConnection, files: Iterable[FileKey]) -> dict[FileKey, Whole]:
+    async def _file_answers(self, connection: AsyncConnection, files: Iterable[FileKey]) -> Heads:
         heads: dict[FileKey, list[FileAnswer]] = defaultdict(list)
         for row in await settled_rows.heads(connection, files):
             heads[row.vpd, row.sent_file].append(settled_rows.as_head(row))
-        found = {file: whole_file(said, self._detail(file)) for file, said in heads.items()}
-        return {file: whole for file, whole in found.items() if whole is not None}
+        return heads
 
     def _detail(self, file: FileKey) -> Detail:
         return self._details.get(file[0], "every_record")
 
-    async def _pairs(self, unit: Unit, pairs: Collection[Pair], wholes: Mapping[FileKey, Whole]) -> None:
+    async def _pairs(self, unit: Unit, pairs: Collection[Pair], heads: Heads) -> None:
         """Settle the items of each reference in a file."""
         items, answers = await settled_rows.load(unit.connection, pairs)
         changed: list[tuple[Row[Any], Item]] = []
         results: dict[Pair, Settled] = {}
         for pair in sorted(set(items) | set(answers)):
-            held = items.get(pair, [])
-            result = settle([settled_rows.as_item(row) for row in held], answers.get(pair, []), wholes.get(pair[:2]))
+            file, held, said = pair[:2], items.get(pair, []), answers.get(pair, [])
+            before = [settled_rows.as_item(row) for row in held]
+            whole = whole_file(heads.get(file, ()), self._detail(file), naming_others(before, said))
+            result = settle(before, said, whole)
             results[pair] = result
             for version, fate in result.fates.items():
                 unit.settle(pair[0], version.file, version.line, fate)
-            changed += [
-                (row, now) for row, now in zip(held, result.items, strict=True) if settled_rows.as_item(row) != now
-            ]
+            changed += [(row, now) for row, was, now in zip(held, before, result.items, strict=True) if was != now]
         await self._save(unit, changed)
         await settled_rows.save_fits(unit.connection, {pair for pair in answers if pair in items})
         await oddities.save_findings(unit.connection, results)

@@ -178,6 +178,20 @@ async def test_an_answer_that_names_another_person_settles_nothing_and_is_told(
         assert await rig.items() == {A: ("confirmed", "")}
 
 
+@pytest.mark.parametrize("step", [1, -1])
+@pytest.mark.parametrize(("status", "state"), [("SUCCESS", "confirmed"), ("FAIL", "rejected")])
+async def test_an_answer_that_names_another_person_takes_nothing_from_other_confirmations_whichever_comes_first(
+    module_database: str, passwords: Mapping[str, str], status: str, state: str, step: int
+) -> None:
+    files = [
+        (head(status=status), complete()),
+        (head(number=SECOND), answer(number=SECOND, person_id="8"), complete(SECOND)),
+    ]
+    async with rigged(module_database, passwords, detail="exceptions_only") as (rig,):
+        await rig.hear(sent(), *(message for file in files[::step] for message in file))
+        assert await rig.items() == {A: (state, "")}
+
+
 async def test_a_withdrawal_is_confirmed_as_one(rig: Rig) -> None:
     await rig.hear(sent(change="withdrawal"), head(), answer(confirmed_record_type="TCD"))
     assert [(type(one).__name__, one.change) for one in answers(rig)] == [("CompletionConfirmed", "withdrawal")]
