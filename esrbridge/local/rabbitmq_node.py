@@ -204,6 +204,8 @@ class PrivateNode:
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": (
                 f"+S 2:2 -kernel inet_dist_use_interface {{127,0,0,1}} {self._mark}"
             ),
+            # As the server has it. Erlang's busy waiting makes a command take many times as long on a busy machine.
+            "RABBITMQ_CTL_ERL_ARGS": "+sbwt none +sbwtdcpu none +sbwtdio none",
             # Makes the start script become the broker instead of staying above it, so the pid we hold is the broker's.
             "RUNNING_UNDER_SYSTEMD": "true",
         }
