@@ -74,10 +74,10 @@ async def ready(stack: Stack, service: str) -> bool:
 
 
 async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(stack: Stack, tmp_path: Path) -> None:
-    async def up_to_date() -> bool:
+    async def up_to_date(*delivered: int) -> bool:
         counts = await stack.ask("outbound", f"/v1/trusts/{VPD}/outbound/summary") or {}
-        certifications = {"delivered": 2, "withdrawn": 1}
-        return bool(counts) and counts["accounts"].get("permanent") == 2 and counts["certification"] == certifications
+        certifications = [{"delivered": number, "withdrawn": 1} for number in delivered]
+        return bool(counts) and counts["accounts"].get("permanent") == 2 and counts["certification"] in certifications
 
     stack.start(f"lms-{VPD}")
     story.put(stack.folder, VPD, story.FULL, story.sample(VPD, story.FULL))
@@ -86,9 +86,9 @@ async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(st
 
     for name, content in story.files(VPD)[1:3]:
         story.put(stack.folder, VPD, name, content)
-    await stack.until("later files are complete", complete(stack, story.FIRST_CHANGES, story.COMPLETED))
+        await stack.until(f"{name} is complete", complete(stack, name))
+        await stack.until("the LMS is up to date", lambda: up_to_date(2))
     await sent(stack, 1)
-    await stack.until("the LMS is up to date", up_to_date)
     lms = in_the_lms(stack)
 
     for service in SERVICES:
@@ -108,7 +108,8 @@ async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(st
             "all files are there again", complete(stack, story.FULL, story.FIRST_CHANGES, story.COMPLETED)
         )
         await sent(stack, 2)
-        await stack.until("the LMS is up to date again", up_to_date)
+        # Both files come at once now. If the LMS's is first, one achievement is known to be there, and is not sent.
+        await stack.until("the LMS is up to date again", lambda: up_to_date(1, 2))
         assert in_the_lms(stack) == lms
         for service in SERVICES:
             await stack.until(f"{service} is ready", lambda one=service: ready(stack, one))

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import re
+import time
 from collections.abc import Mapping
 from contextlib import AsyncExitStack
 from pathlib import Path
@@ -50,10 +51,12 @@ async def becomes(service: Running, name: str, labels: dict[str, str], value: fl
     """Scrape until a metric has this value."""
     async with asyncio.timeout(TIMEOUT):
         while True:
+            since = time.monotonic()
             told = await scraped(service)
             if (labels, value) in told.get(name, []):
                 return told
-            await asyncio.sleep(0.02)
+            # The service shares this loop, and a scrape holds the labels of all tests that the process has run.
+            await asyncio.sleep(max(0.02, 2 * (time.monotonic() - since)))
 
 
 @pytest.fixture(autouse=True)
@@ -89,12 +92,12 @@ async def test_while_the_broker_is_away_the_figures_of_the_database_go_on(
         await becomes(running, "esrbridge_figures_unread", {"service": "ingest", "kind": "queues"}, 1)
         async with engine.begin() as connection:
             await connection.execute(text(LATE))
+        await engine.dispose()
         told = await becomes(running, "esrbridge_attention", late, 1)
         [(_, seconds)] = [one for one in told["esrbridge_attention_seconds"] if one[0] == late]
         assert 3600 <= seconds < 3700
         network.mend()
         await becomes(running, "esrbridge_figures_unread", {"service": "ingest", "kind": "queues"}, 0)
-    await engine.dispose()
 
 
 LATE = "INSERT INTO ingest.alarms VALUES ('991', 'late', '2099-01-01', now() - interval '1 hour')"

@@ -237,7 +237,7 @@ async def test_what_is_heard_of_people_of_a_trust_that_left_goes_by_its_last_set
     service = await start("outbound")
     write(tmp_path, {"vpd": "991"})
     await until(lambda: unserved(service, "992"))
-    who = somebody(state="leaver", termination_date="2026-03-10")
+    who = somebody(person_id="9920001", state="leaver", termination_date="2026-03-10")
     event = events.EmployeeTerminated(vpd="992", cause=events.Cause("feed", "some.DAT", 1), person=who)
     broker = RabbitBroker(rabbitmq_url)
     try:
@@ -257,7 +257,9 @@ async def test_what_is_heard_of_people_of_a_trust_that_left_goes_by_its_last_set
 
     async def closes_on() -> Any:
         async with admin.connect() as connection:
-            return await connection.scalar(text("SELECT closes_on FROM outbound.accounts"))
+            # Other tests may have left events of their people in the queue.
+            query = text("SELECT closes_on FROM outbound.accounts WHERE person_id = :id")
+            return await connection.scalar(query, {"id": who.person_id})
 
     assert await until(closes_on) == date(2026, 3, 20)
 

@@ -100,14 +100,14 @@ async def test_a_file_that_a_replica_delivered_while_we_were_connecting_is_not_s
 
 
 async def test_many_connections_at_once_do_not_wait_for_each_others_database(
-    ssh: Server, vpd: str, files: Path, engine_of: Open, now: Now
+    ssh: Server, vpd: str, files: Path, engine_of: Open, now: Now, door
 ) -> None:
     several = {f"{vpd}-{number}": ssh.connection(f"{vpd}-{number}") for number in range(12)}
     for one in several:
         put(ssh.root / one / "Out", A=b"1")
         put(files / one / "to-esr", B=b"1")
     for service, make in (("ingest", Collector), ("outbound", Deliverer)):
-        more = {"settle_seconds": 0} if make is Collector else {}
+        more = {"settle_seconds": 0, "would_lose": door.would_lose} if make is Collector else {}
         job = make(work(service, engine_of(service, pool=6)), config(several), files, **more, pace=Pace(clock=now))
         await asyncio.wait_for(all_of(job), 30)
         assert job.waiting == {}
