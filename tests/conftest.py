@@ -32,11 +32,13 @@ from shared.db.engine import make_engine
 from shared.db.migrate import migrate
 from shared.db.releases import SERVICES
 
-# No example is timed: a busy machine is no fault of the code. `make fuzz` asks for many more examples.
+# No example is timed: a busy machine is no fault of the code. `make fuzz` asks for many more examples, and
+# for new ones each time; otherwise they are seeded.
 settings.register_profile(
     "esrbridge",
     deadline=None,
     print_blob=True,
+    derandomize="ESRBRIDGE_TEST_EXAMPLES" not in os.environ,
     max_examples=int(os.environ.get("ESRBRIDGE_TEST_EXAMPLES", settings.default.max_examples)),  # type: ignore[union-attr]
 )
 settings.load_profile("esrbridge")
