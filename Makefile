@@ -9,7 +9,7 @@ unexport PYTHONDONTWRITEBYTECODE
 # One more than there are cores: tests wait for servers much of their time.
 WORKERS ?= $(shell cores=$$(getconf _NPROCESSORS_ONLN); echo $$((cores < 4 ? cores + 1 : 4)))
 
-.PHONY: help install demo demo-console drill browser test test-fast rabbitmq-4 e2e lint types check format up bench bench-release bench-national bench-nation bench-search crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
+.PHONY: help install demo demo-console drill browser test test-fast rabbitmq-4 e2e lint types check format up bench bench-release bench-national bench-nation bench-week bench-search crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
 
 help: ## list what can be done
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -74,6 +74,7 @@ format: .venv/.ready ## format the code
 
 fuzz: .venv/.ready ## try every property on 5,000 examples instead of 100 (long)
 	@ESRBRIDGE_TEST_EXAMPLES=5000 $(RUN)/python -m pytest tests/unit/shared/esr tests/unit/shared/lms tests/unit/sandbox/esr -q
+	@ESRBRIDGE_TEST_EXAMPLES=5000 $(RUN)/python -m pytest tests/service/confirmations/test_commute.py -q
 
 histories: .venv/.ready ## live through a million steps of invented histories, in no order (long)
 	@ESRBRIDGE_TEST_STEPS=1000000 ESRBRIDGE_TEST_PARTS=2 $(RUN)/python -m pytest tests/service/people/test_histories.py -q -s -n 2
@@ -133,6 +134,11 @@ bench-nation: .venv/.bench ## the same at the sizes that the goals speak of (a n
 		ESRBRIDGE_BENCH_CHANGES_QUIET=1000 ESRBRIDGE_BENCH_CHANGES_BESIDE=1000 ESRBRIDGE_BENCH_LETTERS=100000 \
 		ESRBRIDGE_BENCH_OUTAGE_SECONDS=3600 ESRBRIDGE_BENCH_OUTAGE_RECORDS=100000 ESRBRIDGE_BENCH_REPLICA_RECORDS=200000 \
 		$(RUN)/python -m bench.national $(BENCH)
+
+bench-week: .venv/.ready ## show whether services grow at rest: seven nights of 300 trusts, then a week's looks for work (hours)
+	@deploy/local/need-rabbitmq
+	@ESRBRIDGE_BENCH_NIGHTS=7 ESRBRIDGE_BENCH_NIGHTS_TRUSTS=300 ESRBRIDGE_BENCH_WEEK_SECONDS=$${ESRBRIDGE_BENCH_WEEK_SECONDS:-inf} \
+		$(RUN)/python -m bench.national --only nights,week --results bench/results/week $(BENCH)
 
 bench-search: .venv/.ready ## time lists and searches of a million dead letters and five million lines, and write docs/performance.md
 	@$(RUN)/python -m bench.search $(BENCH)

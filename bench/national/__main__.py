@@ -16,7 +16,7 @@ from bench.national.peers import run as peers
 from bench.national.servers.machine import described
 from bench.national.servers.world import Servers, servers
 from bench.national.sizes import RESULTS, Sizes
-from bench.national.stages import again, backlog, dead, idle, latency, limits, parts, week, whole
+from bench.national.stages import again, backlog, dead, idle, latency, limits, nights, parts, week, whole
 
 NAME: Final = "national.json"
 PARTS: Final = ("to broker", "to state")
@@ -75,6 +75,11 @@ def _idle(running: Servers, sizes: Sizes, _: argparse.Namespace, keep: Keep) -> 
     keep("idle", idle.run(running, int(sizes.idle_trusts), sizes.idle_seconds))
 
 
+def _nights(running: Servers, sizes: Sizes, _: argparse.Namespace, keep: Keep) -> None:
+    for so_far in nights.run(running, int(sizes.nights_trusts), int(sizes.nights)):
+        keep("nights", so_far)
+
+
 def _week(running: Servers, sizes: Sizes, _: argparse.Namespace, keep: Keep) -> None:
     for so_far in week.run(running, sizes.week_seconds):
         keep("week", so_far)
@@ -94,7 +99,8 @@ def _replicas(running: Servers, sizes: Sizes, options: argparse.Namespace, keep:
 
 STAGES: Final[dict[str, Stage]] = {
     "limits": _limits, "parts": _parts, "alone": _alone, "peers": _peers, "whole": _whole, "latency": _latency,
-    "again": _again, "idle": _idle, "week": _week, "dead": _dead, "replicas": _replicas, "backlog": _backlog,
+    "again": _again, "idle": _idle, "nights": _nights, "week": _week, "dead": _dead, "replicas": _replicas,
+    "backlog": _backlog,
 }  # fmt: skip
 """In the order in which they run: the outages come last, as they kill the servers."""
 

@@ -23,6 +23,8 @@ RESTING_MIB: Final = 3.0
 WEEK: Final = 7.0
 """Days."""
 
+TRUSTS: Final = 300
+
 SERVERS: Final = ("postgres", "rabbitmq")
 
 
@@ -139,15 +141,23 @@ def _cost(results: Results) -> list[Goal]:
 
 
 def _resting(results: Results) -> list[Goal]:
-    if "week" not in results:
-        return []
-    days, sizes = results["week"]["days"], results["week"]["MiB"]
+    goals = []
+    if said := results.get("nights"):
+        over = f"{said['days']} nights of {said['trusts']} trusts"
+        goals.append(_flat(over, said["MiB"], whole=said["days"] >= WEEK and said["trusts"] >= TRUSTS))
+    if said := results.get("week"):
+        goals.append(_flat(f"{said['days']:.1f} days", said["MiB"], whole=said["days"] >= WEEK))
+    return goals
+
+
+def _flat(over: str, sizes: Mapping[str, Sequence[float]], *, whole: bool) -> Goal:
+    """Judge the growth of processes at rest. ``whole``: the run was as large as the goal says."""
     grown = {name: mib[-1] - mib[0] for name, mib in sizes.items()}
     most = max(grown, key=lambda name: grown[name])
     flat = grown[most] <= RESTING_MIB
-    met = flat if days >= WEEK or not flat else None
-    what = f"memory of a process over {days:.1f} days at rest"
-    return [Goal(what, f"within {RESTING_MIB:.0f} MiB (a week)", f"{grown[most]:+.1f} MiB ({most})", met)]
+    met = flat if whole or not flat else None
+    what = f"memory of a process over {over} at rest"
+    return Goal(what, f"within {RESTING_MIB:.0f} MiB (a week)", f"{grown[most]:+.1f} MiB ({most})", met)
 
 
 def _by_size(results: Results) -> list[Mapping[str, Any]]:

@@ -41,8 +41,11 @@ class Sizes:
     """Records of the full file that runs beside the changes files; the goal speaks of a million."""
     idle_trusts: float = field(default_factory=_number("IDLE_TRUSTS", 300))
     idle_seconds: float = field(default_factory=_number("IDLE_SECONDS", 60))
+    nights: float = field(default_factory=_number("NIGHTS", 1))
+    nights_trusts: float = field(default_factory=_number("NIGHTS_TRUSTS", 10))
+    """Trusts that live through so many nights in which nothing comes; the goal speaks of 300, and of seven."""
     week_seconds: float = field(default_factory=_number("WEEK_SECONDS", 60))
-    """How long services rest in haste; an hour stands for some days."""
+    """How long services rest in haste at most: they stop when they have looked for work as often as in a week."""
     letters: float = field(default_factory=_number("LETTERS", 5_000))
     """Dead letters to replay; the goal speaks of 100,000."""
     outage_seconds: float = field(default_factory=_number("OUTAGE_SECONDS", 20))

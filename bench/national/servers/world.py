@@ -160,6 +160,17 @@ class World:
     def log(self, name: str) -> str:
         return (self.folder / f"{name}.log").read_text(errors="replace")
 
+    def sizes(self) -> dict[str, float]:
+        """Return the MiB that each process holds of its own: pages of its programs come and go as the system likes."""
+        found = {}
+        for name, process in self.processes.items():
+            if process.poll() is not None:
+                raise SystemExit(f"{name} has ended:\n{self.log(name)[-2000:]}")
+            status = Path(f"/proc/{process.pid}/status").read_text().splitlines()
+            own = sum(int(line.split()[1]) for line in status if line.startswith(("RssAnon", "VmSwap")))
+            found[name] = round(own / 1024, 2)
+        return found
+
     def stop(self, *names: str) -> None:
         """End processes: these, or all."""
         ending = {name: self.processes.pop(name) for name in names or tuple(self.processes)}

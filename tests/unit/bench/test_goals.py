@@ -90,6 +90,17 @@ def test_memory_at_rest_is_judged_over_a_week(days: float, grown: float, verdict
     assert _verdicts({"week": week}) == {f"memory of a process over {days} days at rest": verdict}
 
 
+@pytest.mark.parametrize(
+    ("days", "trusts", "grown", "verdict"),
+    [(7, 300, 2.9, "met"), (6, 300, 2.9, "open"), (7, 299, 2.9, "open"), (1, 10, 3.1, "**not met**")],
+)
+def test_memory_over_nights_is_judged_with_a_week_of_all_trusts(days, trusts, grown, verdict):
+    nights = {"days": days, "trusts": trusts, "MiB": {"people": [60.0, 60.0 + grown]}}
+    what = f"memory of a process over {days} nights of {trusts} trusts at rest"
+
+    assert _verdicts({"nights": nights}) == {what: verdict}
+
+
 def test_latency_beside_a_full_file_is_measured_against_quiet() -> None:
     latency = {"records": 300, "full file": 999_992, "quiet": {"p99 ms": 400.0}, "beside": {"p99 ms": 1_200.0}}
     slow = latency | {"beside": {"p99 ms": 1_201.0}}

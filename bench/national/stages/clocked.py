@@ -1,0 +1,32 @@
+"""A service whose business clock the benchmark moves: it stands at the time of change of a file.
+
+Run by the benchmark in place of ``esrbridge serve``; otherwise the same process.
+"""
+
+import os
+import sys
+from datetime import datetime
+from importlib import import_module
+from pathlib import Path
+from typing import Final
+from unittest.mock import patch
+
+from shared.clock import LONDON, SystemClock
+from shared.service.runtime import serve
+
+NAME: Final = "clock"
+
+
+def move(folder: Path, moment: datetime) -> None:
+    """Set the clock of all services that have their files in this folder; none sees another time in between."""
+    coming = folder / f"{NAME}.next"
+    coming.touch()
+    os.utime(coming, (moment.timestamp(), moment.timestamp()))
+    coming.replace(folder / NAME)
+
+
+if __name__ == "__main__":
+    main = import_module(f"services.{sys.argv[1]}.main")
+    clock = Path(os.environ["ESRBRIDGE_FILES"]) / NAME
+    with patch.object(SystemClock, "now", lambda _: datetime.fromtimestamp(clock.stat().st_mtime, LONDON)):
+        serve(main.NAME, main.build)

@@ -1,0 +1,60 @@
+"""Whether services keep their size while days go by and nothing comes: every step of every trust's nights is run.
+
+The clock moves an hour at a time, and only when what was due is done. The looks for work that would fill these hours
+are the matter of ``week``.
+"""
+
+import time
+from collections.abc import Iterator
+from datetime import datetime, timedelta
+from functools import partial
+from typing import Any, Final
+
+from bench.national import files
+from bench.national.servers.watching import until, watching
+from bench.national.servers.world import SCAN_SECONDS, Servers, World, world
+from bench.national.stages import clocked, idle
+from shared.clock import LONDON
+
+_STEPS: Final = " UNION ALL ".join(
+    f"SELECT state, due_at FROM {service}.nights"
+    for service in ("ingest", "people", "competency", "outbound", "confirmations")
+)
+_DONE: Final = f"SELECT count(*) FROM ({_STEPS}) steps WHERE state = 'done'"
+_ALL_DONE: Final = f"""
+SELECT NOT EXISTS (SELECT FROM ({_STEPS}) steps WHERE state <> 'done' AND due_at <= $1)
+   AND NOT EXISTS (SELECT FROM outbound.sites WHERE looked_on IS DISTINCT FROM $2)
+"""
+
+
+def run(servers: Servers, trusts: int, days: int) -> Iterator[dict[str, Any]]:
+    """Live through so many days after a first one, in which everything is loaded; give what is known after each."""
+    first = datetime.fromisoformat(files.NOW).replace(tzinfo=LONDON)
+    with world(servers, idle.sites(trusts)) as bridge:
+        clocked.move(bridge.folder, first)
+        bridge.start(module=clocked.__name__, settings=idle.RUNNING_CLOCK)
+        idle.bring_people(bridge, trusts)
+        _live(bridge, first)
+        sizes, before, cpu = [bridge.sizes()], bridge.asker.value(_DONE), []
+        for day in range(1, days + 1):
+            with watching({name: process.pid for name, process in bridge.processes.items()}) as watch:
+                _live(bridge, first + timedelta(days=day))
+            cpu.append(round(sum(watch.cpu.values()), 1))
+            sizes.append(bridge.sizes())
+            yield {
+                "trusts": trusts,
+                "days": day,
+                "steps": bridge.asker.value(_DONE) - before,
+                "cpu seconds": cpu,
+                "MiB": {name: [one[name] for one in sizes] for name in sizes[0]},
+            }
+
+
+def _live(bridge: World, since: datetime) -> None:
+    """Live through a day. A step that fails, or is left out, ends the run."""
+    for hour in range(1, 25):
+        now = since + timedelta(hours=hour)
+        clocked.move(bridge.folder, now)
+        time.sleep(SCAN_SECONDS)  # jobs that are no steps see this hour, too
+        all_done = partial(bridge.asker.value, _ALL_DONE, now, now.date())
+        until(f"what is due by {now:%A %H:%M}", idle.PATIENCE, all_done, pause=1)
