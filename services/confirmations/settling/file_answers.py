@@ -12,19 +12,25 @@ def whole_file(heads: Sequence[FileAnswer], detail: Detail, not_silent: Containe
     ``not_silent``: confirmation files that name the records in question, and so do not confirm them by silence.
     """
     found: Whole | None = None
+    stands = False
     for head in sorted(heads, key=lambda one: (one.version.order, one.version.file)):
-        outcome = _implied(head, detail, silent=head.version.file not in not_silent)
-        if outcome is not None and (found is None or found.outcome != outcome):
+        outcome = _implied(head, detail)
+        if outcome is None or (found and stands and found.outcome == outcome):
+            continue
+        by_silence = detail == "exceptions_only" and outcome.state == "confirmed"
+        # After an answer that does not count, the next is news for these records as it is for the file's others.
+        stands = not (by_silence and head.version.file in not_silent)
+        if stands:
             found = Whole(outcome, head.version)
     return found
 
 
-def _implied(head: FileAnswer, detail: Detail, *, silent: bool) -> Outcome | None:
+def _implied(head: FileAnswer, detail: Detail) -> Outcome | None:
     if head.status == "FAIL":
         return Outcome("rejected", head.code)
     if detail == "file_only":
         return Outcome("confirmed") if head.status == "SUCCESS" else None
-    if detail == "exceptions_only" and head.status in ("SUCCESS", "PARTIAL") and head.complete and silent:
+    if detail == "exceptions_only" and head.status in ("SUCCESS", "PARTIAL") and head.complete:
         # Where a refusal is missing, nobody knows which record it is about.
         return Outcome("confirmed") if head.seen[2] == head.counts[2] else None
     return None

@@ -192,6 +192,21 @@ async def test_an_answer_that_names_another_person_takes_nothing_from_other_conf
         assert await rig.items() == {A: (state, "")}
 
 
+@pytest.mark.parametrize("step", [1, -1])
+async def test_of_two_refusals_around_an_answer_that_names_another_person_the_newer_one_counts(
+    module_database, passwords, step
+):
+    files = [
+        (head(number=1, status="FAIL"), complete(1)),
+        (head(number=2), answer(number=2, person_id="8"), complete(2)),
+        (head(number=3, status="FAIL"), complete(3)),
+    ]
+    async with rigged(module_database, passwords, detail="exceptions_only") as (rig,):
+        await rig.hear(sent(), *(message for file in files[::step] for message in file))
+        found = await rig.rows("SELECT state, answer_file FROM confirmations.items")
+        assert found == [("rejected", head(number=3).file)]
+
+
 async def test_a_withdrawal_is_confirmed_as_one(rig: Rig) -> None:
     await rig.hear(sent(change="withdrawal"), head(), answer(confirmed_record_type="TCD"))
     assert [(type(one).__name__, one.change) for one in answers(rig)] == [("CompletionConfirmed", "withdrawal")]
