@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
+import asyncpg
 import pytest
 
 from esrbridge.local import postgres, rabbitmq
@@ -74,10 +75,10 @@ async def ready(stack: Stack, service: str) -> bool:
 
 
 async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(stack: Stack, tmp_path: Path) -> None:
-    async def up_to_date(*delivered: int) -> bool:
+    async def up_to_date() -> bool:
         counts = await stack.ask("outbound", f"/v1/trusts/{VPD}/outbound/summary") or {}
-        certifications = [{"delivered": number, "withdrawn": 1} for number in delivered]
-        return bool(counts) and counts["accounts"].get("permanent") == 2 and counts["certification"] in certifications
+        certifications = {"delivered": 2 - await mirrored(stack.database), "withdrawn": 1}
+        return bool(counts) and counts["accounts"].get("permanent") == 2 and counts["certification"] == certifications
 
     stack.start(f"lms-{VPD}")
     story.put(stack.folder, VPD, story.FULL, story.sample(VPD, story.FULL))
@@ -87,7 +88,8 @@ async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(st
     for name, content in story.files(VPD)[1:3]:
         story.put(stack.folder, VPD, name, content)
         await stack.until(f"{name} is complete", complete(stack, name))
-        await stack.until("the LMS is up to date", lambda: up_to_date(2))
+        await stack.until("the LMS is up to date", up_to_date)
+    assert not await mirrored(stack.database)
     await sent(stack, 1)
     lms = in_the_lms(stack)
 
@@ -109,12 +111,21 @@ async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(st
         )
         await sent(stack, 2)
         # Both files come at once now. If the LMS's is first, one achievement is known to be there, and is not sent.
-        await stack.until("the LMS is up to date again", lambda: up_to_date(1, 2))
+        await stack.until("the LMS is up to date again", up_to_date)
         assert in_the_lms(stack) == lms
         for service in SERVICES:
             await stack.until(f"{service} is ready", lambda one=service: ready(stack, one))
         for service in SERVICES:
             await asyncio.to_thread(stack.kill, service)
+
+
+async def mirrored(database: str) -> bool:
+    """Whether the achievement that both later files speak of was found to be in the LMS already."""
+    connection = await asyncpg.connect(database)
+    try:
+        return await connection.fetchval("SELECT verdict FROM competency.decisions WHERE key = '12000031'") == "mirror"
+    finally:
+        await connection.close()
 
 
 def in_the_lms(stack: Stack) -> Any:

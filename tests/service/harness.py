@@ -23,7 +23,7 @@ from shared.service.settings import Settings
 
 TOKEN = "a token for tests"
 TRUSTS = ("991", "992")
-TIMEOUT = 60.0
+TIMEOUT = 20.0
 """Seconds in which a change of state must show."""
 
 
