@@ -120,7 +120,7 @@ bench: .venv/.ready ## run the benchmarks and print ratios (not part of the test
 	@$(RUN)/python -m bench.tracing
 	@$(MAKE) --no-print-directory bench-national
 
-bench-release: .venv/.bench ## compare the working tree with a former release, in turns in one run (five minutes)
+bench-release: .venv/.bench ## compare the working tree with a former release, in turns in one run (five to fifteen minutes)
 	@deploy/local/need-rabbitmq
 	@$(RUN)/python -m bench.release $(BENCH)
 
