@@ -1,4 +1,4 @@
-"""Logs and metrics, with nothing personal in them.
+"""Logs, with nothing personal in them.
 
 Logs are JSON, one object a line. A key that is not on the list below never leaves the process, and of an exception
 only its class and the places in the code are told: its text may hold what must not be in a log.
@@ -11,7 +11,6 @@ from collections.abc import MutableMapping
 from typing import Any, Final, TextIO, cast
 
 import structlog
-from prometheus_client import REGISTRY, Counter, Gauge
 
 ALLOWED: Final = frozenset(
     {
@@ -52,48 +51,6 @@ ALLOWED: Final = frozenset(
     }
 )
 """Keys a log line may have."""
-
-HANDLED: Final = Counter("esrbridge_messages_handled_total", "Messages brought to an end.", ["service", "queue"])
-EMITTED: Final = Counter("esrbridge_messages_emitted_total", "Messages committed to the outbox.", ["service", "type"])
-DEAD: Final = Counter("esrbridge_dead_letters_total", "Messages given up, by the failure's code.", ["service", "code"])
-WAITING: Final = Gauge(
-    "esrbridge_loop_waiting", "1 while a loop waits for something that is down.", ["service", "loop"]
-)
-STUCK: Final = Gauge(
-    "esrbridge_loop_stuck", "1 while a loop makes no progress and waits for nothing.", ["service", "loop"]
-)
-QUEUED: Final = Gauge("esrbridge_queue_messages", "Messages in a queue that nobody has in hand.", ["service", "queue"])
-IN_HAND: Final = Gauge(
-    "esrbridge_queue_seconds", "Age of the oldest message that a queue's consumer has in hand.", ["service", "queue"]
-)
-REASONS: Final = Gauge("esrbridge_loops_waiting_for", "Loops that wait for the same thing.", ["service", "code"])
-JOB_FAILURES: Final = Counter("esrbridge_job_failures_total", "Background runs that failed.", ["service", "job"])
-LATE_STEPS: Final = Gauge(
-    "esrbridge_late_steps", "Days of a trust's nightly step that are late and not done.", ["service", "step", "vpd"]
-)
-OUTBOX: Final = Gauge("esrbridge_outbox_rows", "Outbox rows not published yet.", ["service"])
-OUTBOX_SECONDS: Final = Gauge("esrbridge_outbox_seconds", "Age of the oldest of them.", ["service"])
-UNREAD: Final = Gauge(
-    "esrbridge_figures_unread", "1 while figures of a kind cannot be read, and stay as they were.", ["service", "kind"]
-)
-SETTINGS_FAULTS: Final = Gauge(
-    "esrbridge_settings_faults", "Faults in what the files say of a trust, which keeps its former settings.", ["vpd"]
-)
-
-
-def forget_trusts() -> None:
-    """Drop what gauges say of single trusts: one that has left would be alarmed of for ever. Jobs set them again."""
-    for gauge in (one for one in list(REGISTRY._collector_to_names) if isinstance(one, Gauge)):  # noqa: SLF001
-        if "vpd" in gauge._labelnames:  # noqa: SLF001 - the library lists its metrics in no other way
-            gauge.clear()
-
-
-GATES_WAITING: Final = Gauge(
-    "esrbridge_gates_waiting", "Complete files of a trust whose effects wait for events on their way.", ["vpd"]
-)
-GATES_FORCED: Final = Counter(
-    "esrbridge_gates_forced_total", "Files whose effects began although some of their events never came.", ["vpd"]
-)
 
 
 def configure_logging(service: str, level: str = "INFO", *, to: TextIO | None = None) -> None:

@@ -67,7 +67,7 @@ class ConfirmationHandlers:
         if pairs:
             async with self._work.unit() as unit:
                 await self._settler.sent(unit, pairs)
-            count_refusals(unit.messages)
+            count_refusals(unit.messages, self._work.metrics)
         await self._answered({(one.vpd, one.cause.file): () for one in done})
 
     async def _answered(self, lines: Lines) -> None:
@@ -77,7 +77,7 @@ class ConfirmationHandlers:
         while left:
             async with self._work.unit() as unit:
                 found = await self._settler.answered(unit, left, first=first)
-            count_refusals(unit.messages)
+            count_refusals(unit.messages, self._work.metrics)
             files |= found.files
             left, first = {key: said for key, said in left.items() if key in found.more}, False
         await self._settler.rest(files)

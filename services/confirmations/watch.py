@@ -14,11 +14,11 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.confirmations.deadlines import due_at, overdue_upto
 from services.confirmations.intake import CMC
 from services.confirmations.ledger import figures
-from services.confirmations.metrics import OLDEST_OPEN, OVERDUE, UNMATCHED
 from services.confirmations.schema import ITEMS
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit import Unit, Work
+from shared.metrics.registry import Metrics
 
 MOST: Final = 500
 """Things told in one transaction."""
@@ -100,20 +100,21 @@ class Watch:
             at_work = await figures.at_work(connection, tuple(self._trusts))
             for vpd in self._trusts:
                 if vpd in at_work:
-                    await measure(connection, vpd, self._work.clock.now())
+                    await measure(connection, vpd, self._work.clock.now(), self._work.metrics)
                 else:
-                    for gauge in (OVERDUE, OLDEST_OPEN, UNMATCHED):
-                        gauge.labels(vpd).set(0)
+                    self._work.metrics.completions_overdue.labels(vpd).set(0)
+                    self._work.metrics.completions_oldest_open_seconds.labels(vpd).set(0)
+                    self._work.metrics.confirmations_unmatched.labels(vpd).set(0)
         self._measured = now
 
 
-async def measure(connection: AsyncConnection, vpd: str, now: datetime) -> None:
+async def measure(connection: AsyncConnection, vpd: str, now: datetime, metrics: Metrics) -> None:
     """Set a trust's gauges."""
     open_items = await figures.open_now(connection, vpd)
-    OVERDUE.labels(vpd).set(open_items["overdue"])
+    metrics.completions_overdue.labels(vpd).set(open_items["overdue"])
     oldest = open_items["oldest"]
-    OLDEST_OPEN.labels(vpd).set((now - oldest).total_seconds() if oldest else 0)
-    UNMATCHED.labels(vpd).set(await figures.count_unmatched(connection, vpd))
+    metrics.completions_oldest_open_seconds.labels(vpd).set((now - oldest).total_seconds() if oldest else 0)
+    metrics.confirmations_unmatched.labels(vpd).set(await figures.count_unmatched(connection, vpd))
 
 
 async def _open_upto(connection: AsyncConnection, vpd: str, upto: date | None) -> dict[str, int]:

@@ -11,14 +11,14 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.ingest.schema import FILES, OF_FOLDERS
 from services.ingest.store import fates_of
 from shared.accounting import summary
-from shared.attention import figures
 from shared.config import TrustConfig
 from shared.db.conditions import one_of
+from shared.metrics import snapshot
 
 NIGHT: Final = timedelta(days=1)
 
 
-async def read(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> figures.Reading:
+async def read(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> snapshot.Reading:
     """Count the files of the last 24 hours by status, and their lines by fate."""
     ours = one_of(FILES.c.vpd, [trust.vpd for trust in trusts])
     query = select(FILES.c.vpd, FILES.c.status, FILES.c.records, FILES.c.fates)
@@ -32,4 +32,4 @@ async def read(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: 
         for fate, number in fates.items():
             lines[row.vpd, fate] += number
     named: dict[tuple[str, ...], float] = {(trust.vpd, trust.name): 1 for trust in trusts}
-    return {figures.TRUSTS: named, figures.FILES: files, figures.LINES: lines}
+    return {snapshot.TRUSTS: named, snapshot.FILES: files, snapshot.LINES: lines}

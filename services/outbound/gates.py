@@ -8,7 +8,6 @@ from services.outbound.schema import SCHEMA
 from shared.db.numbered.heard import Heard
 from shared.db.numbered.told import NUMBERED
 from shared.db.unit import Work
-from shared.telemetry import GATES_WAITING
 
 JOB: Final = "gates"
 
@@ -29,14 +28,14 @@ class Gatekeeper:
     def __init__(self, work: Work, vpds: Iterable[str]) -> None:
         """``vpds``: the trusts whose waiting files are counted."""
         self.heard = Heard(SCHEMA, NUMBERED)
-        self._engine = work.engine
+        self._work = work
         self._vpds = tuple(vpds)
 
     async def open(self) -> int:
         """Open what may be opened; return how many files that are."""
-        async with self._engine.begin() as connection:
-            opened, shut = await self.heard.open(connection)
+        async with self._work.engine.begin() as connection:
+            opened, shut = await self.heard.open(connection, self._work.metrics)
         waiting = Counter(one.vpd for one in shut)
         for vpd in self._vpds:
-            GATES_WAITING.labels(vpd).set(waiting[vpd])
+            self._work.metrics.gates_waiting.labels(vpd).set(waiting[vpd])
         return len(opened)

@@ -18,8 +18,7 @@ from shared.errors import BridgeError, RecordError
 from shared.messaging.broker import Broker
 from shared.messaging.message import Message, derived_id, trace_of
 from shared.messaging.topology import DEAD, EVENTS, OUTCOMES
-from shared.telemetry import DEAD as DEAD_LETTERS
-from shared.telemetry import EMITTED
+from shared.metrics.registry import Metrics
 from shared.tracing.tracer import TRACER
 
 REASON_LENGTH: Final = 500
@@ -126,6 +125,7 @@ class Work:
         self.engine = engine
         self._questions = engine.execution_options(isolation_level="AUTOCOMMIT")
         self.clock = clock
+        self.metrics = Metrics()
         self.outbox = Outbox(service, engine, broker)
         self.ledger = Ledger(service)
         self.told = Told(service) if service in NUMBERED else None
@@ -158,9 +158,9 @@ class Work:
 
     def _count(self, messages: Sequence[Message]) -> None:
         for kind, number in Counter(message.type for message in messages).items():
-            EMITTED.labels(self.service, kind).inc(number)
+            self.metrics.messages_emitted.labels(self.service, kind).inc(number)
         for code, number in Counter(message.code for message in messages if message.exchange == DEAD).items():
-            DEAD_LETTERS.labels(self.service, code).inc(number)
+            self.metrics.dead_letters.labels(self.service, code).inc(number)
 
     async def _announce(self, unit: Unit) -> None:
         stands = await self.ledger.decide(

@@ -24,7 +24,6 @@ from shared.nights.duties import Duty, Night
 from shared.nights.planner import Planner
 from shared.nights.schedule import Occurrence, Step, due_at, is_late, pause
 from shared.nights.store import AnyRow, Ended, StepKey
-from shared.telemetry import JOB_FAILURES, LATE_STEPS
 from shared.transient import code_of, is_transient
 
 JOB: Final = "nights"
@@ -130,7 +129,7 @@ class Nights:
                 result = await self._duties[key].work(night)
         except Exception as error:
             code = type(error).__name__ if limit.expired() else code_of(error)
-            JOB_FAILURES.labels(self._work.service, key[1]).inc()
+            self._work.metrics.job_failures.labels(self._work.service, key[1]).inc()
             if is_transient(error):
                 log.warning("step waits", vpd=key[0], job=key[1], day=str(night.day), code=code)
             else:
@@ -159,7 +158,7 @@ class Nights:
             if is_late(self._steps[key], row.due_at, now):
                 late[key] = late.get(key, 0) + 1
         for vpd, name in late.keys() | self.late.keys():
-            LATE_STEPS.labels(self._work.service, name, vpd).set(late.get((vpd, name), 0))
+            self._work.metrics.late_steps.labels(self._work.service, name, vpd).set(late.get((vpd, name), 0))
         for vpd, name in sorted(late.keys() - self.late.keys()):
             log.warning("step late", vpd=vpd, job=name, count=late[vpd, name])
         self.late = late

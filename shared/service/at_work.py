@@ -14,7 +14,6 @@ from shared.service.component import Build, Component, Context
 from shared.service.loops import Loops
 from shared.service.measuring import measuring
 from shared.settings.follower import Follower
-from shared.telemetry import forget_trusts
 from shared.transient import code_of, is_transient
 
 PAUSE: Final = 0.2
@@ -82,7 +81,7 @@ class AtWork:
         component = replace(component, jobs=(*component.jobs, figures))
         known = None if self._follower.fixed else frozenset(trust.vpd for trust in config.known)
         self._loops = Loops(component, self._every, self._current, known)
-        forget_trusts()
+        component.work.metrics.clear_trust_gauges()
         self._show(component, self._loops)
 
     async def _current(self) -> None:

@@ -10,7 +10,6 @@ from fastapi import APIRouter
 from sqlalchemy.ext.asyncio import AsyncConnection
 from starlette.types import ASGIApp
 
-from shared.attention.figures import Reading
 from shared.attention.matters import Matter
 from shared.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
@@ -18,6 +17,7 @@ from shared.db.engine import Reader
 from shared.db.unit import Work
 from shared.messaging.broker import Broker
 from shared.messaging.consumer import Consumer
+from shared.metrics.snapshot import Reading
 from shared.nights.runner import Nights
 from shared.retelling.retelling import Retelling
 

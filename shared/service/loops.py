@@ -12,7 +12,6 @@ import structlog
 
 from shared.messaging.consumer import Progress
 from shared.service.component import Component, Job
-from shared.telemetry import JOB_FAILURES
 from shared.transient import code_of, is_transient, said_of
 
 PATIENCE: Final = 5.0
@@ -170,7 +169,7 @@ class Loops:
             except Exception as error:
                 code = code_of(error)
                 progress.end(code)
-                JOB_FAILURES.labels(self._component.name, job.name).inc()
+                self._component.work.metrics.job_failures.labels(self._component.name, job.name).inc()
                 if is_transient(error):
                     log.warning("job waits", job=job.name, code=code, reason=said_of(error))
                 else:

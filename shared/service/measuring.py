@@ -7,12 +7,11 @@ from typing import Final
 
 import structlog
 
-from shared.attention.figures import Reading, figures_of
+from shared.attention.figures import figures_of
 from shared.config import TrustConfig
 from shared.messaging.broker import Broker
 from shared.service.attention import matters_of
 from shared.service.component import Component, Job
-from shared.telemetry import OUTBOX, OUTBOX_SECONDS, QUEUED, UNREAD
 from shared.transient import code_of, is_transient
 
 JOB: Final = "figures"
@@ -31,10 +30,12 @@ class Measuring:
 
     def __init__(self, component: Component, broker: Broker, trusts: Sequence[TrustConfig]) -> None:
         self._component = component
+        self._metrics = component.work.metrics
         self._broker = broker
         self._trusts = trusts
         self._next = 0.0
-        OUTBOX.labels(component.name)  # by it others see that the service is up, whatever can be read
+        # Alerts take this series as the sign that the service is up, so it exists before the first reading.
+        self._metrics.outbox_rows.labels(component.name)
         self._kinds = {
             "outbox": self._read_outbox,
             "queues": self._read_queues,
@@ -53,33 +54,33 @@ class Measuring:
             except Exception as error:  # noqa: BLE001 - a figure is no reason to call the service unready
                 tell = log.warning if is_transient(error) else log.exception
                 tell("figures not read", kind=kind, code=code_of(error))
-                UNREAD.labels(self._component.name, kind).set(1)
+                self._metrics.figures_unread.labels(self._component.name, kind).set(1)
             else:
-                UNREAD.labels(self._component.name, kind).set(0)
+                self._metrics.figures_unread.labels(self._component.name, kind).set(0)
         self._next = time.monotonic() + EVERY
         return 0
 
     async def _read_outbox(self) -> None:
         outbox, name = self._component.work.outbox, self._component.name
-        OUTBOX.labels(name).set(await outbox.waiting())
-        OUTBOX_SECONDS.labels(name).set(await outbox.age())
+        self._metrics.outbox_rows.labels(name).set(await outbox.waiting())
+        self._metrics.outbox_seconds.labels(name).set(await outbox.age())
 
     async def _read_queues(self) -> None:
         for consumer in self._component.consumers:
-            QUEUED.labels(self._component.name, consumer.queue).set(await self._broker.depth(consumer.queue))
+            self._metrics.queue_messages.labels(self._component.name, consumer.queue).set(
+                await self._broker.depth(consumer.queue)
+            )
 
     async def _read_attention(self) -> None:
         now = self._component.work.clock.now()
-        self._tell(figures_of(await matters_of(self._component, self._trusts, now), now))
+        self._metrics.snapshots.replace_values(figures_of(await matters_of(self._component, self._trusts, now), now))
 
     async def _read_night(self) -> None:
         component = self._component
         async with component.work.reading() as connection:
-            self._tell(await component.figures(connection, self._trusts, component.work.clock.now()))
-
-    def _tell(self, reading: Reading) -> None:
-        for figure, values in reading.items():
-            figure.replace(self._component.name, values)
+            self._metrics.snapshots.replace_values(
+                await component.figures(connection, self._trusts, component.work.clock.now())
+            )
 
 
 def measuring(component: Component, broker: Broker, trusts: Sequence[TrustConfig]) -> Job:

@@ -4,7 +4,7 @@ import asyncio
 import secrets
 from collections import Counter
 from collections.abc import Callable
-from typing import Annotated, Final
+from typing import Annotated
 
 from fastapi import APIRouter, Depends, FastAPI, HTTPException, Response
 from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
@@ -19,11 +19,7 @@ from shared.service.attention import make_attention_router
 from shared.service.component import Component, Context
 from shared.service.loops import Loops
 from shared.settings.follower import Follower
-from shared.telemetry import HANDLED, IN_HAND, REASONS, SETTINGS_FAULTS, STUCK, WAITING
 from shared.transient import code_of
-
-_TOLD: Final[set[str]] = set()
-"""Codes that were a reason to wait: one that passes is told of as 0."""
 
 
 class Waking:
@@ -62,6 +58,7 @@ def make_face(context: Context, component: Component, loops: Loops, follower: Fo
 def health_routes(name: str, context: Context, loops: Loops, follower: Follower) -> APIRouter:
     """Return health and metrics; they need no token and tell nothing personal."""
     router = APIRouter()
+    exposed = context.work.metrics
 
     @router.get("/health/live")
     async def live(response: Response) -> dict[str, object]:
@@ -89,26 +86,26 @@ def health_routes(name: str, context: Context, loops: Loops, follower: Follower)
 
     @router.get("/metrics", response_class=Response)
     async def metrics() -> Response:
-        """Prometheus metrics of this process. Nobody else is asked: metrics have to say that the database is away."""
+        """Prometheus metrics of this service. Nobody else is asked: metrics have to say that the database is away."""
         waiting = {progress.name for progress in loops.progress if progress.waiting_for}
         stuck = {progress.name for progress in loops.progress if progress.stuck}
         reasons = Counter(progress.waiting_for for progress in loops.progress if progress.waiting_for)
-        _TOLD.update(reasons)
-        for code in _TOLD:
-            REASONS.labels(name, code).set(reasons[code])
+        exposed.wait_codes.update(reasons)
+        for code in exposed.wait_codes:
+            exposed.loops_waiting_for.labels(name, code).set(reasons[code])
         for progress in loops.progress:
-            WAITING.labels(name, progress.name).set(progress.name in waiting)
-            STUCK.labels(name, progress.name).set(progress.name in stuck)
-            done = HANDLED.labels(name, progress.name)
+            exposed.loop_waiting.labels(name, progress.name).set(progress.name in waiting)
+            exposed.loop_stuck.labels(name, progress.name).set(progress.name in stuck)
+            done = exposed.messages_handled.labels(name, progress.name)
             done.inc(progress.handled)
             progress.handled = 0
         now = context.clock.now().timestamp()
         for queue, made in loops.in_hand.items():
-            IN_HAND.labels(name, queue).set(max(0.0, now - made) if made else 0)
-        SETTINGS_FAULTS.clear()
+            exposed.queue_seconds.labels(name, queue).set(max(0.0, now - made) if made else 0)
+        exposed.settings_faults.clear()
         for part, faults in follower.faults.items():
-            SETTINGS_FAULTS.labels(part).set(len(faults))
-        return Response(generate_latest(), media_type=CONTENT_TYPE_LATEST)
+            exposed.settings_faults.labels(part).set(len(faults))
+        return Response(generate_latest(exposed.registry), media_type=CONTENT_TYPE_LATEST)
 
     return router
 

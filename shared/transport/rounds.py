@@ -4,20 +4,11 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Final
 
 import structlog
-from prometheus_client import Counter, Gauge
 
 from shared.errors import BridgeError, TransportRefusedError
-
-WAITING: Final = Gauge(
-    "esrbridge_connection_waiting", "1 while a trust's connection waits after a failure.", ["job", "vpd", "folder"]
-)
-FAILURES: Final = Counter(
-    "esrbridge_connection_failures_total", "Attempts on a connection that failed.", ["job", "vpd", "folder", "code"]
-)
-CARRIED: Final = Counter("esrbridge_connection_files_total", "Files collected or delivered.", ["job", "vpd", "folder"])
+from shared.metrics.registry import Metrics
 
 log = structlog.get_logger(__name__)
 
@@ -68,7 +59,10 @@ class _State:
 class Rounds:
     """Visits connections, each in a task of its own that may outlast a call of ``run``."""
 
-    def __init__(self, job: str, visits: Mapping[Line, Callable[[], Awaitable[Done]]], pace: Pace) -> None:
+    def __init__(
+        self, job: str, visits: Mapping[Line, Callable[[], Awaitable[Done]]], pace: Pace, metrics: Metrics
+    ) -> None:
+        self._metrics = metrics
         self._job = job
         self._visits = visits
         self._pace = pace
@@ -131,7 +125,7 @@ class Rounds:
         if state.code:
             log.info("connection is back", job=self._job, vpd=line.vpd, origin=line.folder, host=line.address)
         self._states[line] = _State(due=self._pace.clock() + done.again)
-        WAITING.labels(self._job, line.vpd, line.folder).set(0)
+        self._metrics.connection_waiting.labels(self._job, line.vpd, line.folder).set(0)
 
     def _failed(self, line: Line, error: BridgeError) -> None:
         state = self._states[line]
@@ -140,8 +134,8 @@ class Rounds:
         self._wait(line, pause)
         state.failures += 1
         state.code = error.code
-        WAITING.labels(self._job, line.vpd, line.folder).set(1)
-        FAILURES.labels(self._job, line.vpd, line.folder, error.code).inc()
+        self._metrics.connection_waiting.labels(self._job, line.vpd, line.folder).set(1)
+        self._metrics.connection_failures.labels(self._job, line.vpd, line.folder, error.code).inc()
         log.warning(
             "connection waits",
             job=self._job,

@@ -69,16 +69,18 @@ async def test_services_export_every_metric_that_alerts_and_dashboards_look_at(s
         told: dict[str, Any] = {}
         for service in SERVICES:
             running = await stack.enter_async_context(serve(service))
-            told |= await becomes(running, "esrbridge_figures_unread", {"service": service, "kind": "night"}, 0)
-            read = [value for labels, value in told["esrbridge_figures_unread"] if labels["service"] == service]
-            assert read == [0, 0, 0, 0]
+            samples = await becomes(running, "esrbridge_figures_unread", {"service": service, "kind": "night"}, 0)
+            assert [value for _, value in samples["esrbridge_figures_unread"]] == [0, 0, 0, 0]
+            assert [labels for labels, _ in samples["esrbridge_outbox_rows"]] == [{"service": service}]
+            assert "python_info" in samples
+            for name, series in samples.items():
+                told.setdefault(name, []).extend(series)
     assert len(looked_at()) > 15
     assert looked_at() - set(told) == set()
     ours = {name for name in told if name.startswith("esrbridge_") and not name.endswith("_created")}
     page = (MONITORING.parents[1] / "docs" / "monitoring.md").read_text("utf-8")
     assert ours == set(re.findall(r"^\| `(esrbridge_\w+)`", page, re.MULTILINE))
     assert {labels["vpd"] for labels, _ in told["esrbridge_trust"]} == set(TRUSTS)
-    assert {labels["service"] for labels, _ in told["esrbridge_outbox_rows"]} == set(SERVICES)
 
 
 async def test_while_the_broker_is_away_the_figures_of_the_database_go_on(

@@ -56,7 +56,7 @@ class Comparing:
     async def run(self) -> int:
         """Compare the full file that waits longest; return 1 when there was one."""
         async with self._work.unit() as unit:
-            await self.heard.open(unit.connection)
+            await self.heard.open(unit.connection, self._work.metrics)
             due = await store.take(unit.connection)
             if due is None:
                 return 0

@@ -63,7 +63,7 @@ class Settler:
             while position >= 0:
                 async with self._work.unit() as unit:
                     position = await self._rest(unit, file, position)
-                count_refusals(unit.messages)
+                count_refusals(unit.messages, self._work.metrics)
 
     async def _rest(self, unit: Unit, file: FileKey, position: int) -> int:
         await locks.sent_files(unit.connection, [file])

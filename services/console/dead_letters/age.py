@@ -6,19 +6,11 @@ from datetime import datetime
 from typing import Any, Final
 
 import structlog
-from prometheus_client import Gauge
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.limits import Limits
 from shared.db.unit import Work
-
-OLDEST: Final = Gauge(
-    "esrbridge_dead_letter_oldest_seconds", "Age of a trust's oldest dead letter that is open and not held.", ["vpd"]
-)
-ALARM: Final = Gauge(
-    "esrbridge_dead_letter_alarm", "1 while a trust's oldest open dead letter is older than it may be.", ["vpd"]
-)
 
 log = structlog.get_logger(__name__)
 
@@ -47,8 +39,8 @@ class Watch:
             found = await oldest(connection, self._vpds, now)
         for vpd in self._vpds:
             told = self._told(found.get(vpd), now)
-            OLDEST.labels(vpd).set(told["oldest_seconds"])
-            ALARM.labels(vpd).set(1 if told["alarm"] else 0)
+            self._work.metrics.dead_letter_oldest_seconds.labels(vpd).set(told["oldest_seconds"])
+            self._work.metrics.dead_letter_alarm.labels(vpd).set(1 if told["alarm"] else 0)
             if told["alarm"] and vpd not in self._alarmed:
                 log.error("dead letters wait for too long", vpd=vpd, seconds=told["oldest_seconds"])
             (self._alarmed.add if told["alarm"] else self._alarmed.discard)(vpd)

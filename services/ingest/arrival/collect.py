@@ -21,7 +21,7 @@ from shared.transport.local import Landing, clear_unfinished
 from shared.transport.names import wanted_by
 from shared.transport.port import Entry, Session
 from shared.transport.remote import LaterRemote, connections
-from shared.transport.rounds import CARRIED, Done, Line, Pace, Rounds
+from shared.transport.rounds import Done, Line, Pace, Rounds
 
 JOB: Final = "collect"
 
@@ -55,7 +55,9 @@ class Collector:
             for line, connection in connections(config).items()
             if connection.collect_from
         }
-        self._rounds = Rounds(JOB, {line: partial(self._visit, place) for line, place in places.items()}, self._pace)
+        self._rounds = Rounds(
+            JOB, {line: partial(self._visit, place) for line, place in places.items()}, self._pace, work.metrics
+        )
 
     @property
     def waiting(self) -> Mapping[str, str]:
@@ -125,7 +127,7 @@ class Collector:
         async with self._work.engine.begin() as connection:
             moment = self._work.clock.now()
             await collected.note(connection, place.line.vpd, place.key, entry, landing.sha256, moment)
-        CARRIED.labels(JOB, place.line.vpd, place.line.folder).inc()
+        self._work.metrics.connection_files.labels(JOB, place.line.vpd, place.line.folder).inc()
         if place.connection.remove:
             await self._remove(place, session, entry)
         return 1

@@ -31,7 +31,7 @@ from shared.db.unit import Work
 from shared.lms.files import FIELDS
 from shared.lms.moodle.call import MoodleCall
 from shared.lms.throttle import Throttled
-from shared.transport.rounds import CARRIED, Done, Line, Pace, Rounds
+from shared.transport.rounds import Done, Line, Pace, Rounds
 
 JOB: Final = "moodle-completions"
 FOLDER: Final = "moodle"
@@ -70,7 +70,7 @@ class MoodleReader:
             if settings.report:
                 visit = partial(self._visit, _Site(trust, settings.report, transport))
                 visits[Line(trust.vpd, FOLDER, urlsplit(trust.lms.url).hostname or "")] = visit
-        self._rounds = Rounds(JOB, visits, pace or Pace(at_work=2))
+        self._rounds = Rounds(JOB, visits, pace or Pace(at_work=2), work.metrics)
 
     @property
     def waiting(self) -> Mapping[str, str]:
@@ -128,7 +128,7 @@ class MoodleReader:
                 await keep(unit, self._archived, arrival, content, self._work.clock.now())
             await ledger.note(unit.connection, site.vpd, seconds, arrival.name)
         if new:
-            CARRIED.labels(JOB, site.vpd, FOLDER).inc()
+            self._work.metrics.connection_files.labels(JOB, site.vpd, FOLDER).inc()
             log.info("completions read", vpd=site.vpd, origin=FOLDER, count=len(new))
         return int(bool(new))
 

@@ -39,7 +39,7 @@ class CompetencyReader:
             if trust.lms.learning_driver == "moodle-rest" and trust.lms.moodle.framework:
                 line = Line(trust.vpd, FOLDER, urlsplit(trust.lms.url).hostname or "")
                 visits[line] = partial(self._visit, trust, transport)
-        self._rounds = Rounds(JOB, visits, pace or Pace(at_work=2))
+        self._rounds = Rounds(JOB, visits, pace or Pace(at_work=2), work.metrics)
 
     @property
     def waiting(self) -> Mapping[str, str]:

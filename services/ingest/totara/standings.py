@@ -29,7 +29,7 @@ from shared.db.unit import Unit, Work
 from shared.lms.files import HISTORY
 from shared.lms.throttle import Throttled
 from shared.lms.totara.plugin import Plugin, plugin_of
-from shared.transport.rounds import CARRIED, Done, Line, Pace, Rounds
+from shared.transport.rounds import Done, Line, Pace, Rounds
 
 JOB: Final = "totara-standings"
 FOLDER: Final = "totara"
@@ -64,7 +64,7 @@ class TotaraReader:
                 read = secret(trust.vpd, trust.lms.plugin_secret)
                 line = Line(trust.vpd, FOLDER, urlsplit(trust.lms.url).hostname or "")
                 visits[line] = partial(self._visit, trust, read, transport)
-        self._rounds = Rounds(JOB, visits, pace or Pace(at_work=2))
+        self._rounds = Rounds(JOB, visits, pace or Pace(at_work=2), work.metrics)
 
     @property
     def waiting(self) -> Mapping[str, str]:
@@ -119,7 +119,7 @@ class TotaraReader:
         name = f"{FROM_TOTARA}{kind}{sha256[:32]}.csv"
         arrival = Arrival(vpd, name, sha256, "lms", len(content), mtime_ns=0)
         await keep(unit, self._archived, arrival, content, self._work.clock.now())
-        CARRIED.labels(JOB, vpd, FOLDER).inc()
+        self._work.metrics.connection_files.labels(JOB, vpd, FOLDER).inc()
         return 1
 
 

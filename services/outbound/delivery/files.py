@@ -29,7 +29,7 @@ from shared.errors import (
 )
 from shared.transport.port import Entry, Session
 from shared.transport.remote import connections
-from shared.transport.rounds import CARRIED, Done, Line, Pace, Rounds
+from shared.transport.rounds import Done, Line, Pace, Rounds
 
 JOB: Final = "deliver"
 
@@ -53,7 +53,7 @@ class Deliverer:
             if connection.deliver_to
         }
         visits = {line: partial(self._visit, place) for line, place in self._places.items()}
-        self._rounds = Rounds(JOB, visits, pace or Pace())
+        self._rounds = Rounds(JOB, visits, pace or Pace(), work.metrics)
 
     @property
     def waiting(self) -> Mapping[str, str]:
@@ -106,7 +106,7 @@ class Deliverer:
                 moment = self._work.clock.now()
                 await delivered.note(connection, place.line.vpd, place.key, file.name, file.sha256, file.size, moment)
             place.know([file])
-            CARRIED.labels(JOB, place.line.vpd, place.line.folder).inc()
+            self._work.metrics.connection_files.labels(JOB, place.line.vpd, place.line.folder).inc()
             sent += 1
         if sent:
             log.info("files delivered", vpd=place.line.vpd, origin=place.line.folder, count=sent)

@@ -19,7 +19,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from shared.db.unit import Work
 from shared.events import FileCompleted
 from shared.messaging.message import Message
-from shared.telemetry import GATES_FORCED
+from shared.metrics.registry import Metrics
 
 PATIENCE: Final = timedelta(hours=1)
 """How long a file waits without hearing one more of its events; then they are taken to be lost.
@@ -97,7 +97,7 @@ class Heard:
             unit.dead_letter(message, queue, error)
             await self.note(unit.connection, [message])
 
-    async def open(self, connection: AsyncConnection) -> tuple[list[Gate], list[Gate]]:
+    async def open(self, connection: AsyncConnection, metrics: Metrics) -> tuple[list[Gate], list[Gate]]:
         """Open the gates of files of which everything was heard; return those that were opened, and the others.
 
         Of two transactions that each bring a last event neither sees the other's, so this is asked after they are
@@ -113,7 +113,7 @@ class Heard:
             shut += gates[number:]
         for one in opened:
             if one.silent:
-                GATES_FORCED.labels(one.vpd).inc()
+                metrics.gates_forced.labels(one.vpd).inc()
                 log.warning("events of a file never came; what rests on it begins", vpd=one.vpd, file_no=one.file_no)
         if opened:
             upto = {(one.vpd, one.stream): one.file_no for one in opened}

@@ -6,7 +6,6 @@ from datetime import date, datetime
 from typing import Any
 
 import pytest
-from prometheus_client import REGISTRY
 
 from services.confirmations import store
 from services.confirmations.watch import Watch
@@ -134,7 +133,7 @@ async def test_gauges_show_what_is_overdue_how_old_and_how_much_is_odd(
     module_database: str, passwords: Mapping[str, str]
 ) -> None:
     def gauge(name: str) -> float | None:
-        return REGISTRY.get_sample_value(name, {"vpd": VPD})
+        return rig.work.metrics.registry.get_sample_value(name, {"vpd": VPD})
 
     async with rigged(module_database, passwords) as (rig,):
         await rig.hear(sent("R1"), sent("R2", 2))

@@ -10,10 +10,10 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
 from services.ingest import attention, figures
-from shared.attention.figures import FILES, LINES, TRUSTS
 from shared.attention.matters import What
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
+from shared.metrics.snapshot import FILES, LINES, TRUSTS
 
 NOW = datetime.now(UTC)
 TODAY, YESTERDAY = NOW.strftime("%Y%m%d"), (NOW - timedelta(days=1)).strftime("%Y%m%d")

@@ -2,8 +2,6 @@
 
 from collections.abc import Mapping
 
-from prometheus_client import REGISTRY
-
 from shared.clock import FixedClock
 from shared.errors import StorageUnavailableError
 from shared.nights.duties import Night
@@ -23,7 +21,7 @@ async def test_a_late_step_needs_somebody_until_it_is_done(database: str, passwo
         async def told() -> float | None:
             await rig.to_the_end()
             await measuring(Component("people", rig.work, nights=rig.nights), rig.work.outbox._broker, [trust()]).run()
-            return REGISTRY.get_sample_value("esrbridge_attention", late)
+            return rig.work.metrics.registry.get_sample_value("esrbridge_attention", late)
 
         await rig.nights.run()
         clock.set(at("2026-03-02T18:10"))

@@ -6,7 +6,6 @@ from typing import Any
 
 import msgspec
 import pytest
-from prometheus_client import REGISTRY
 from sqlalchemy import text
 
 from shared import events
@@ -41,20 +40,20 @@ def change(revision: int = 1) -> events.EmployeeHired:
     return events.EmployeeHired(vpd=VPD, cause=FEED, person=somebody(revision=revision))
 
 
-def metric(name: str) -> float:
-    return REGISTRY.get_sample_value(name, {"vpd": VPD}) or 0
+def metric(outbound: OutboundBench, name: str) -> float | None:
+    return outbound.work.metrics.registry.get_sample_value(name, {"vpd": VPD})
 
 
 async def test_a_gate_stays_shut_until_the_last_event_of_its_file_is_heard(outbound: OutboundBench) -> None:
     await hear(outbound, change(1), "3.1")
     await hear(outbound, complete(Told("people", 3, 2)))
     assert await outbound.settle() == 0
-    assert metric("esrbridge_gates_waiting") == 1
+    assert metric(outbound, "esrbridge_gates_waiting") == 1
 
     await hear(outbound, change(2), "3.2")
     assert await outbound.handlers.gates.open() == 1
     assert await outbound.settle() > 0
-    assert metric("esrbridge_gates_waiting") == 0
+    assert metric(outbound, "esrbridge_gates_waiting") == 0
 
 
 async def test_events_without_numbers_open_the_gate_at_once_as_release_0_1_sent_them(outbound: OutboundBench) -> None:
@@ -74,7 +73,6 @@ async def test_the_gate_of_a_file_waits_for_that_of_the_file_before(outbound: Ou
 
 
 async def test_a_gate_opens_without_events_that_never_came_and_that_is_counted(outbound: OutboundBench) -> None:
-    forced = metric("esrbridge_gates_forced_total")
     await hear(outbound, change(), "3.1")
     await hear(outbound, complete(Told("people", 3, 2)))
     assert await outbound.handlers.gates.open() == 0
@@ -84,5 +82,5 @@ async def test_a_gate_opens_without_events_that_never_came_and_that_is_counted(o
             await connection.execute(text(f"UPDATE outbound.{table} SET heard_at = now() - interval '61 minutes'"))
 
     assert await outbound.handlers.gates.open() == 1
-    assert metric("esrbridge_gates_forced_total") == forced + 1
+    assert metric(outbound, "esrbridge_gates_forced_total") == 1
     assert await outbound.settle() > 0

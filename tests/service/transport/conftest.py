@@ -12,7 +12,6 @@ from typing import Any
 import asyncssh
 import pytest
 import structlog
-from prometheus_client import REGISTRY
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncEngine
 
@@ -168,9 +167,10 @@ def names(folder: Path) -> list[str]:
     return sorted(path.name for path in folder.iterdir()) if folder.exists() else []
 
 
-def carried(job: str, vpd: str) -> float | None:
+def carried(job: str, vpd: str, *replicas: Collector | Deliverer) -> float:
     labels = {"job": job, "vpd": vpd, "folder": "esr"}
-    return REGISTRY.get_sample_value("esrbridge_connection_files_total", labels)
+    registries = [replica._work.metrics.registry for replica in replicas]
+    return sum(registry.get_sample_value("esrbridge_connection_files_total", labels) or 0 for registry in registries)
 
 
 def put(folder: Path, **contents: bytes) -> None:

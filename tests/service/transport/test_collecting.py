@@ -315,7 +315,7 @@ async def test_replicas_leave_a_connection_to_whoever_is_at_work_on_it(
     replicas = [collector(ssh.connection(vpd)) for _ in range(3)]
     await asyncio.gather(*map(all_of, replicas))
     assert len(names(files / vpd / "from-esr")) == 20
-    assert carried("collect", vpd) == 20
+    assert carried("collect", vpd, *replicas) == 20
     assert [job.waiting for job in replicas] == [{}, {}, {}]
     inodes = {path.stat().st_ino for path in (files / vpd / "from-esr").iterdir()}
     await asyncio.gather(*map(all_of, [collector(ssh.connection(vpd)) for _ in range(3)]))

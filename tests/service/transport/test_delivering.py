@@ -96,7 +96,7 @@ async def test_a_file_that_a_replica_delivered_while_we_were_connecting_is_not_s
         await all_of(job)
     assert job.waiting == {}
     assert names(there) == []
-    assert carried("deliver", vpd) == 1
+    assert carried("deliver", vpd, job, replica) == 1
 
 
 async def test_many_connections_at_once_do_not_wait_for_each_others_database(
@@ -277,9 +277,10 @@ async def test_replicas_deliver_each_file_once(
     ssh: Server, vpd: str, files: Path, deliverer: Deliver, engine_of: Open
 ) -> None:
     put(files / vpd / "to-esr", **{f"{number:03d}": b"x" for number in range(20)})
-    await asyncio.gather(*[all_of(deliverer(ssh.connection(vpd))) for _ in range(3)])
+    replicas = [deliverer(ssh.connection(vpd)) for _ in range(3)]
+    await asyncio.gather(*map(all_of, replicas))
     assert len(names(ssh.root / vpd / "In")) == 20
-    assert carried("deliver", vpd) == 20
+    assert carried("deliver", vpd, *replicas) == 20
     async with engine_of("").connect() as connection:
         noted = await connection.scalars(select(DELIVERED.c.name).where(DELIVERED.c.vpd == vpd))
         assert len(noted.all()) == 20

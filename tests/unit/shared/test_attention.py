@@ -2,32 +2,31 @@
 
 from datetime import UTC, datetime, timedelta
 
-from prometheus_client import REGISTRY
-
 from shared.attention.figures import figures_of
 from shared.attention.matters import Matter, What
+from shared.metrics.registry import Metrics
 
 NOW = datetime(2026, 3, 3, 6, tzinfo=UTC)
 
 
-def read(service: str, *matters: Matter) -> None:
-    for figure, values in figures_of(matters, NOW).items():
-        figure.replace(service, values)
+def read(metrics: Metrics, *matters: Matter) -> None:
+    metrics.snapshots.replace_values(figures_of(matters, NOW))
 
 
-def told(vpd: str, what: What, code: str = "") -> tuple[float | None, float | None]:
+def get_count_and_age(metrics: Metrics, vpd: str, what: What, code: str = "") -> tuple[float | None, float | None]:
     labels = {"vpd": vpd, "what": what.value, "code": code}
-    number = REGISTRY.get_sample_value("esrbridge_attention", labels)
-    return number, REGISTRY.get_sample_value("esrbridge_attention_seconds", labels)
+    number = metrics.registry.get_sample_value("esrbridge_attention", labels)
+    return number, metrics.registry.get_sample_value("esrbridge_attention_seconds", labels)
 
 
 def test_a_matter_is_told_until_the_next_reading_is_without_it_and_other_services_keep_theirs() -> None:
+    ingest, outbound = Metrics(), Metrics()
     held = Matter("T1", What.FILE_HELD, 2, "F006", NOW - timedelta(hours=1))
-    read("one", held, Matter("T2", What.FILE_LATE, 0))
-    read("other", Matter("T1", What.MATCHES, 3))
-    assert told("T1", What.FILE_HELD, "F006") == (2, 3600)
-    assert told("T2", What.FILE_LATE) == (None, None)
-    read("one")
-    assert told("T1", What.FILE_HELD, "F006") == (None, None)
-    assert told("T1", What.MATCHES) == (3, None)
-    read("other")
+    read(ingest, held, Matter("T2", What.FILE_LATE, 0))
+    read(outbound, Matter("T1", What.MATCHES, 3))
+    assert get_count_and_age(ingest, "T1", What.FILE_HELD, "F006") == (2, 3600)
+    assert get_count_and_age(ingest, "T2", What.FILE_LATE) == (None, None)
+    read(ingest)
+    assert get_count_and_age(ingest, "T1", What.FILE_HELD, "F006") == (None, None)
+    assert get_count_and_age(outbound, "T1", What.MATCHES) == (3, None)
+    assert get_count_and_age(ingest, "T1", What.MATCHES) == (None, None)

@@ -41,6 +41,11 @@ async def rig(module_database: str, passwords: Mapping[str, str]) -> AsyncIterat
         yield made
 
 
+def read_age_and_alarm(rig: Rig) -> tuple[float | None, ...]:
+    names = ("esrbridge_dead_letter_oldest_seconds", "esrbridge_dead_letter_alarm")
+    return tuple(rig.one.work.metrics.registry.get_sample_value(name, {"vpd": VPD}) for name in names)
+
+
 async def test_incident_1_the_age_of_the_oldest_letter_alerts_and_573_letters_are_replayed_by_one_plan(
     rig: Rig,
 ) -> None:
@@ -48,10 +53,10 @@ async def test_incident_1_the_age_of_the_oldest_letter_alerts_and_573_letters_ar
     letters = await rig.letters(*["A!"] * 573)
     watch = watch_of(rig)
     await watch.run()
-    assert (OLDEST.labels(VPD)._value.get(), ALARM.labels(VPD)._value.get()) == (0, 0)
+    assert read_age_and_alarm(rig) == (0, 0)
     rig.clock.set(NOON + timedelta(days=3))
     await watch.run()
-    assert (OLDEST.labels(VPD)._value.get(), ALARM.labels(VPD)._value.get()) == (3 * 86_400, 1)
+    assert read_age_and_alarm(rig) == (3 * 86_400, 1)
 
     rig.owner.refuses = lambda fields: ""
     plan = await rig.planner.plan(VPD, "replay", OPEN, "ann", "the owner was mended")
@@ -62,7 +67,7 @@ async def test_incident_1_the_age_of_the_oldest_letter_alerts_and_573_letters_ar
     await rig.settle()
     assert await rig.states() == dict.fromkeys(letters, "resolved")
     await watch.run()
-    assert (OLDEST.labels(VPD)._value.get(), ALARM.labels(VPD)._value.get()) == (0, 0)
+    assert read_age_and_alarm(rig) == (0, 0)
 
 
 async def test_incident_1_what_somebody_holds_on_purpose_raises_no_alarm(rig: Rig) -> None:

@@ -17,6 +17,7 @@ from shared.messaging.consumer import Consumer, Progress
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import RECORDS
+from shared.metrics.registry import Metrics
 from shared.service.component import Component, Job
 from shared.service.loops import GLANCE, IDLE_MOST, IDLE_SHARE, SELDOM, Loops
 
@@ -26,7 +27,7 @@ QUEUE = "people.records"
 
 
 def component(*jobs: Job, consumers: Sequence[Consumer] = ()) -> Component:
-    work: Any = SimpleNamespace(outbox=SimpleNamespace(sweep=nothing))
+    work: Any = SimpleNamespace(outbox=SimpleNamespace(sweep=nothing), metrics=Metrics())
     return Component("some", work, consumers=tuple(consumers), jobs=jobs)
 
 

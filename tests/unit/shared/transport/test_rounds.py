@@ -8,7 +8,6 @@ import pytest
 import structlog
 from hypothesis import given
 from hypothesis import strategies as st
-from prometheus_client import REGISTRY
 from structlog.testing import capture_logs
 
 from shared.errors import (
@@ -18,6 +17,7 @@ from shared.errors import (
     TransportUnavailableError,
     TransportUntrustedError,
 )
+from shared.metrics.registry import Metrics
 from shared.transport.rounds import Done, Line, Pace, Rounds
 
 ONE, TWO, THREE = (Line(f"99{number}", "esr", f"host{number}:22") for number in (1, 2, 3))
@@ -35,6 +35,7 @@ class World:
     go_on: asyncio.Event = field(default_factory=asyncio.Event)
     at_work: int = 0
     most_at_work: int = 0
+    metrics: Metrics = field(default_factory=Metrics)
 
     def visit(self, line: Line) -> Callable[[], Awaitable[Done]]:
         async def come() -> Done:
@@ -56,7 +57,7 @@ class World:
 
     def rounds(self, *lines: Line, at_once: int = 8) -> Rounds:
         pace = Pace(look=0.02, at_once=at_once, clock=lambda: self.now)
-        return Rounds("test", {line: self.visit(line) for line in lines}, pace)
+        return Rounds("test", {line: self.visit(line) for line in lines}, pace, self.metrics)
 
 
 @pytest.fixture(autouse=True)
@@ -191,7 +192,7 @@ async def test_what_nobody_foresaw_is_raised_and_the_others_go_on(world: World) 
 
 
 async def test_whoever_is_told_to_stop_stops_what_is_under_way(world: World) -> None:
-    rounds = Rounds("test", {ONE: world.visit(ONE)}, Pace(look=60, clock=lambda: world.now))
+    rounds = Rounds("test", {ONE: world.visit(ONE)}, Pace(look=60, clock=lambda: world.now), world.metrics)
     world.hanging = {ONE}
     job = asyncio.create_task(rounds.run())
     await world.arrived.wait()
@@ -230,7 +231,7 @@ async def test_a_failure_is_logged_once_an_attempt_with_trust_code_and_reason(wo
 
 async def test_metrics_tell_which_connection_waits_and_why(world: World) -> None:
     def value(name: str, **labels: str) -> float | None:
-        return REGISTRY.get_sample_value(name, {"job": "test", "vpd": "777", "folder": "lms"} | labels)
+        return world.metrics.registry.get_sample_value(name, {"job": "test", "vpd": "777", "folder": "lms"} | labels)
 
     line = Line("777", "lms")
     rounds = world.rounds(line)

@@ -1,0 +1,61 @@
+"""Gauges that a service reads from its tables periodically.
+
+All values of such a gauge are replaced at once. A removed trust therefore disappears with the next reading, and no
+series is missing while the settings reload, which would restart the ``for`` period of an alert.
+"""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Final
+
+from prometheus_client.metrics_core import GaugeMetricFamily, Metric
+from prometheus_client.registry import Collector
+
+
+@dataclass(frozen=True, slots=True)
+class SnapshotGauge:
+    """The definition of a gauge. Its values are in each application's ``SnapshotCollector``."""
+
+    name: str
+    documentation: str
+    labels: tuple[str, ...]
+
+
+Values = Mapping[tuple[str, ...], float]
+"""A gauge's values, by label values."""
+
+Reading = Mapping[SnapshotGauge, Values]
+"""Gauges that were read together."""
+
+ATTENTION: Final = SnapshotGauge(
+    "esrbridge_attention", "Issues of a trust that need attention.", ("vpd", "what", "code")
+)
+ATTENTION_SECONDS: Final = SnapshotGauge(
+    "esrbridge_attention_seconds", "Age of the oldest issue that needs attention.", ("vpd", "what", "code")
+)
+TRUSTS: Final = SnapshotGauge("esrbridge_trust", "1 for each trust that is served, with its name.", ("vpd", "name"))
+FILES: Final = SnapshotGauge(
+    "esrbridge_recent_files", "Files of the last 24 hours from the trust's folders, by status.", ("vpd", "status")
+)
+LINES: Final = SnapshotGauge("esrbridge_recent_lines", "Lines of those files, by outcome.", ("vpd", "fate"))
+
+
+class SnapshotCollector(Collector):
+    """Exposes the latest reading of each snapshot gauge."""
+
+    def __init__(self) -> None:
+        self._values: dict[SnapshotGauge, Values] = {
+            gauge: {} for gauge in (ATTENTION, ATTENTION_SECONDS, TRUSTS, FILES, LINES)
+        }
+
+    def replace_values(self, reading: Reading) -> None:
+        """Replace all values of the gauges in ``reading``; other gauges keep theirs."""
+        self._values.update(reading)
+
+    def collect(self) -> Iterator[Metric]:
+        """Yield the gauges for a scrape."""
+        for gauge, values in self._values.items():
+            family = GaugeMetricFamily(gauge.name, gauge.documentation, labels=gauge.labels)
+            for labels, value in values.items():
+                family.add_metric(labels, value)
+            yield family
