@@ -7,6 +7,7 @@ project's reconstruction from public material, not the official interface specif
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import date
+from functools import lru_cache
 from importlib import resources
 from pathlib import Path
 
@@ -89,11 +90,17 @@ def load_profile(name_or_path: str | Path) -> Profile:
     """
     place = f"Profile {name_or_path}"
     if isinstance(name_or_path, str) and "/" not in name_or_path and not name_or_path.endswith((".yaml", ".yml")):
-        return _build(parse_yaml(_built_in(name_or_path), place))
+        return _parse_profile(_built_in(name_or_path), place)
     try:
         text = text_at(name_or_path)
     except (OSError, NotTextError) as error:
         raise ConfigurationError(f"{place} cannot be read ({type(error).__name__}).") from error
+    return _parse_profile(text, place)
+
+
+@lru_cache(maxsize=16)
+def _parse_profile(text: str, place: str) -> Profile:
+    """Cached by content, so an edited file is parsed again. Several parts of each service load the same profile."""
     return _build(parse_yaml(text, place))
 
 

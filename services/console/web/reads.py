@@ -116,10 +116,11 @@ def _reason(answer: httpx2.Response) -> str:
 def over_http(addresses: ServiceAddresses, token: str) -> Reads:
     """Return a way to ask services at their addresses, with the token they share."""
     alone = httpx2.Limits(max_keepalive_connections=0)  # nothing is left open that somebody would have to close
+    tls = httpx2.create_ssl_context()  # otherwise each client loads the system's certificates again
     return Reads(
         {
             service: httpx2.AsyncClient(
-                base_url=url, headers={"Authorization": f"Bearer {token}"}, timeout=SECONDS, limits=alone
+                base_url=url, headers={"Authorization": f"Bearer {token}"}, timeout=SECONDS, limits=alone, verify=tls
             )
             for service, url in addresses.model_dump().items()
         }
