@@ -8,10 +8,12 @@ import logging
 import socket
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from importlib.util import find_spec
+from typing import Any
 from urllib.parse import urlsplit
 
-from esrbridge.local.processes import wait_until
+from esrbridge.local.processes import free_ports, wait_until
 from shared.errors import BackendUnavailableError
 
 #: Seconds within which an engine on this machine answers a ping; one that is slower would not serve tests either.
@@ -65,11 +67,29 @@ def _connect(scheme: str, path: str, host: str | None, port: int | None) -> sock
     return connection
 
 
+@dataclass(frozen=True, slots=True)
+class RunningContainer:
+    """A container and the address of its published port. ``handle`` is the Docker SDK's object for it."""
+
+    image: str
+    host: str
+    port: int
+    handle: Any
+    ready: Callable[[str, int], bool]
+
+    def wait_until_ready(self) -> None:
+        """Raise ``ContainerError`` if the server in the container does not respond in time."""
+        if not wait_until(lambda: self.ready(self.host, self.port), START_SECONDS):
+            raise ContainerError(
+                f"{self.image} did not answer on {self.host}:{self.port} within {START_SECONDS:.0f} s."
+            )
+
+
 @contextmanager
 def container(
     image: str, port: int, env: dict[str, str], ready: Callable[[str, int], bool]
-) -> Iterator[tuple[str, int]]:
-    """Run ``image`` while inside and yield the host and port at which ``port`` of the container is reached.
+) -> Iterator[RunningContainer]:
+    """Run ``image`` while inside, with its ``port`` published.
 
     ``ready(host, port)`` is asked until it says yes. The container and its data are removed at the end.
     Raises ``ContainerError`` when the container does not start or does not become ready.
@@ -81,7 +101,8 @@ def container(
     # RuntimeError is the root of what testcontainers itself raises.
     failures = (DockerException, RequestException, OSError, RuntimeError)
     try:
-        running = DockerContainer(image, env=env, ports=[port])
+        # A port that Docker chose would change when the container restarts.
+        running = DockerContainer(image, env=env).with_bind_ports(port, free_ports(1)[0])
     except failures as error:
         raise ContainerError(f"The Docker engine did not answer: {type(error).__name__}.") from error
     try:
@@ -92,9 +113,9 @@ def container(
             raise ContainerError(
                 f"Docker could not start {image}: {type(error).__name__}. Is the image to be had?"
             ) from error
-        if not wait_until(lambda: ready(host, outside), START_SECONDS):
-            raise ContainerError(f"{image} did not answer on {host}:{outside} within {START_SECONDS:.0f} s.")
+        started = RunningContainer(image, host, outside, running.get_wrapped_container(), ready)
+        started.wait_until_ready()
         _log.info("container ready", extra={"image": image, "port": outside})
-        yield host, outside
+        yield started
     finally:
         running.stop()

@@ -55,8 +55,8 @@ def _open(stack: ExitStack, data_dir: Path, given: str | None, prefer_wheel: boo
     if not prefer_wheel and engine_answers():
         password = secrets.token_urlsafe(18)
         try:
-            host, port = stack.enter_context(container(IMAGE, 5432, {"POSTGRES_PASSWORD": password}, _answers))
-            return LocalPostgres(f"postgresql://postgres:{password}@{host}:{port}/postgres", "docker")
+            running = stack.enter_context(container(IMAGE, 5432, {"POSTGRES_PASSWORD": password}, _answers))
+            return LocalPostgres(f"postgresql://postgres:{password}@{running.host}:{running.port}/postgres", "docker")
         except ContainerError as error:
             _log.warning("%s Going on with the PostgreSQL from the wheel.", error)
     return LocalPostgres(stack.enter_context(running_cluster(data_dir)), "wheel")

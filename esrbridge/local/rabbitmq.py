@@ -11,6 +11,7 @@ from pathlib import Path
 
 from esrbridge.local.apt import install_rabbitmq
 from esrbridge.local.docker import ContainerError, container, engine_answers
+from esrbridge.local.rabbitmq_container import ContainerNode
 from esrbridge.local.rabbitmq_node import PrivateNode, answers, running_node
 from shared.errors import BackendUnavailableError
 
@@ -24,7 +25,7 @@ SERVER_PLACES = (
 )
 
 MISSING = (
-    "No RabbitMQ to be had: give the URL of one, start Docker, or install it "
+    "RabbitMQ not found: give the URL of one, start Docker, or install it "
     "(Debian and Ubuntu: apt-get install rabbitmq-server; macOS: brew install rabbitmq)."
 )
 
@@ -35,52 +36,63 @@ _log = logging.getLogger(__name__)
 class LocalRabbitMQ:
     """Where a RabbitMQ is reached: ``url`` is ``amqp://user:password@host:port/``, virtual host "/".
 
-    ``origin`` is ``given``, ``docker`` or ``private``. Only ``private`` keeps its data after the end, and only it
-    can be killed and restarted.
+    ``origin`` is ``given``, ``docker`` or ``private``. Only ``private`` keeps its data after the end. A ``given``
+    broker cannot be killed, restarted or controlled.
     """
 
     url: str = field(repr=False)
     origin: str
     node: PrivateNode | None = field(default=None, repr=False)
+    container: ContainerNode | None = field(default=None, repr=False)
 
     def kill(self) -> None:
         """Cut the power: the node ends without a goodbye and writes nothing more. For tests of outages."""
-        self._private().kill()
+        self._get_node().kill()
 
     def restart(self) -> None:
         """Start the killed node again on the same data and the same port; return when it answers."""
-        self._private().start()
+        self._get_node().start()
 
-    def _private(self) -> PrivateNode:
-        if self.node is None:
-            raise BackendUnavailableError(f"Only a private RabbitMQ node can be killed; this one is {self.origin}.")
-        return self.node
+    def control(self, *arguments: str) -> str:
+        """Run ``rabbitmqctl`` on the node and return its output. Raises CalledProcessError."""
+        return self._get_node().control(*arguments)
+
+    def _get_node(self) -> PrivateNode | ContainerNode:
+        node = self.node or self.container
+        if node is None:
+            raise BackendUnavailableError(f"Only a node started here can be controlled; this one is {self.origin}.")
+        return node
 
 
 @contextmanager
-def rabbitmq(work_dir: Path, *, given: str | None = None) -> Iterator[LocalRabbitMQ]:
+def rabbitmq(work_dir: Path, *, given: str | None = None, prefer_installed: bool = False) -> Iterator[LocalRabbitMQ]:
     """Give a RabbitMQ while inside, and stop what was started here at the end.
 
     The URL ``given`` wins; else a running Docker engine; else a private node of the installed ``rabbitmq-server``,
     with all its files in ``work_dir``, which is made when missing; as root on Debian and Ubuntu the package is
     installed first when it is not there. A node whose owner was killed is ended before the new one starts.
+    ``prefer_installed`` puts a server that is already installed before Docker.
 
     Raises ``BackendUnavailableError`` when none of these can be started, or when a living process already runs a
     node in ``work_dir``.
     """
     with ExitStack() as stack:
-        yield _open(stack, work_dir, given)
+        yield _open(stack, work_dir, given, prefer_installed)
 
 
-def _open(stack: ExitStack, work_dir: Path, given: str | None) -> LocalRabbitMQ:
+def _open(stack: ExitStack, work_dir: Path, given: str | None, prefer_installed: bool) -> LocalRabbitMQ:
     if given:
         return LocalRabbitMQ(given, "given")
-    if engine_answers():
+    if not (prefer_installed and find_server()) and engine_answers():
         password = secrets.token_urlsafe(18)
         env = {"RABBITMQ_DEFAULT_USER": "esrbridge", "RABBITMQ_DEFAULT_PASS": password}
         try:
-            host, port = stack.enter_context(container(IMAGE, 5672, env, answers))
-            return LocalRabbitMQ(f"amqp://esrbridge:{password}@{host}:{port}/", "docker")
+            running = stack.enter_context(container(IMAGE, 5672, env, answers))
+            return LocalRabbitMQ(
+                f"amqp://esrbridge:{password}@{running.host}:{running.port}/",
+                "docker",
+                container=ContainerNode(running),
+            )
         except ContainerError as error:
             _log.warning("%s Going on with a private node.", error)
     node = stack.enter_context(running_node(work_dir, _find_or_install(work_dir)))

@@ -21,6 +21,8 @@ START_SECONDS = 90.0
 STOP_SECONDS = 30.0
 #: Seconds for one command; on a busy machine its start alone takes many.
 CONTROL_SECONDS = 120
+#: For ``rabbitmqctl``, as the server has it: Erlang's busy waiting makes a command many times slower on a busy machine.
+CONTROL_ENVIRONMENT = {"RABBITMQ_CTL_ERL_ARGS": "+sbwt none +sbwtdcpu none +sbwtdio none"}
 
 #: How an AMQP 0-9-1 client opens; a broker that is up answers with a method frame, whose first byte is 1.
 _AMQP_HEADER = b"AMQP\x00\x00\x09\x01"
@@ -90,7 +92,9 @@ class PrivateNode:
         self._write_files()
         environment = self._environment()
         if "epmd" not in self._processes and self._beside is None:
-            self._launch("epmd", [_epmd(), "-port", str(self.epmd_port), "-address", "127.0.0.1"], environment)
+            self._launch(
+                "epmd", [_find_epmd(self._server), "-port", str(self.epmd_port), "-address", "127.0.0.1"], environment
+            )
         server = self._launch("server", [str(self._server)], environment)
         wait_until(lambda: server.poll() is not None or answers("127.0.0.1", self.port), START_SECONDS)
         if not answers("127.0.0.1", self.port):
@@ -204,15 +208,15 @@ class PrivateNode:
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": (
                 f"+S 2:2 -kernel inet_dist_use_interface {{127,0,0,1}} {self._mark}"
             ),
-            # As the server has it. Erlang's busy waiting makes a command take many times as long on a busy machine.
-            "RABBITMQ_CTL_ERL_ARGS": "+sbwt none +sbwtdcpu none +sbwtdio none",
+            **CONTROL_ENVIRONMENT,
             # Makes the start script become the broker instead of staying above it, so the pid we hold is the broker's.
             "RUNNING_UNDER_SYSTEMD": "true",
         }
 
 
-def _epmd() -> str:
-    found = shutil.which("epmd")
+def _find_epmd(server: Path) -> str:
+    """Look beside the server first: a conda environment has its own Erlang, which is not on the PATH."""
+    found = shutil.which("epmd", path=server.parent) or shutil.which("epmd")
     if found is None:
         raise BackendUnavailableError("RabbitMQ is installed, but Erlang's program epmd is not in PATH.")
     return found
