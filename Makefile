@@ -8,8 +8,12 @@ unexport PYTHONDONTWRITEBYTECODE
 
 # One more than there are cores: tests wait for servers much of their time.
 WORKERS ?= $(shell cores=$$(getconf _NPROCESSORS_ONLN); echo $$((cores < 4 ? cores + 1 : 4)))
+TIERS ?= test
+PYTHON := $(RUN)/python
+PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
+SOAK := $(RUN)/python -m pytest --timeout 0
 
-.PHONY: help install demo demo-console drill browser test test-fast rabbitmq-4 e2e lint types check format up bench bench-release bench-national bench-nation bench-week bench-search crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
+.PHONY: help install demo demo-console drill browser test test-system test-rabbitmq-installed coverage test-fast rabbitmq-4 e2e lint types check format up bench bench-release bench-national bench-nation bench-week bench-search crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
 
 help: ## list what can be done
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -30,33 +34,41 @@ demo-console: .venv/.ready ## serve the operators' pages of the demo on http://1
 drill: .venv/.ready ## seed five incidents for an operator to clear, with a task sheet (folder .drill/); see docs/operating.md
 	@$(RUN)/python -m esrbridge.drill .drill
 
-test: .venv/.ready ## run every test, on real RabbitMQ, PostgreSQL and Chromium; starts what is not there
+# A program that cannot be installed does not stop the run: pytest lists the tests that it left out, or fails them in CI.
+test: .venv/.ready ## run the main tests: units, services, the whole loop on RabbitMQ and PostgreSQL, one browser journey
+	@deploy/local/need-browser || true
+	@$(PYTEST) -m "not system" $(ARGS)
+
+test-system: .venv/.ready ## run the other tests: kills, the cluster, soak tests, SFTP, LDAP, PgBouncer, all browser tests
+	@deploy/local/need-system-tools
+	@$(PYTEST) -m system $(ARGS)
+
+test-rabbitmq-installed: .venv/.ready ## run the broker conformance suite on the system's RabbitMQ, which may be version 3
 	@deploy/local/need-rabbitmq
-	@deploy/local/need-server sshd openssh-server "OpenSSH's server"
-	@deploy/local/need-server slapd slapd "OpenLDAP's server"
-	@deploy/local/need-server pgbouncer pgbouncer "PgBouncer"
-	@deploy/local/need-server promtool prometheus "Prometheus"
-	@deploy/local/with-rabbitmq-4 $(RUN)/python -m pytest -n $(WORKERS) --dist loadfile
-	@$(RUN)/python -m pytest tests/integration/messaging/test_conformance.py  # on the installed server, maybe older
-	@if deploy/local/need-browser; then $(MAKE) --no-print-directory browser; \
-		else echo "No browser to be had: tests/browser is left out."; fi
+	@$(RUN)/python -m pytest tests/integration/messaging/test_conformance.py
+
+coverage: .venv/.ready ## measure line and branch coverage of `make test`; with TIERS="test test-system", of both
+	@$(RUN)/coverage erase
+	@$(MAKE) --no-print-directory $(TIERS) PYTHON="$(RUN)/coverage run"
+	@$(RUN)/coverage combine --quiet
+	@$(RUN)/coverage html --directory .cache/coverage/html
+	@$(RUN)/coverage json -o - | $(RUN)/python -c 'import json, sys; \
+		print("lines {percent_statements_covered:.1f} %, branches {percent_branches_covered:.1f} %".format(**json.load(sys.stdin)["totals"]))'
 
 browser: .venv/.ready ## use the operators' pages in a real Chromium, with axe and by keyboard
 	@deploy/local/need-browser
-	@deploy/local/need-rabbitmq
-	@$(RUN)/python -m pytest -n auto --maxprocesses 2 --dist loadfile tests/browser
+	@$(PYTEST) tests/browser $(ARGS)
 
 test-fast: .venv/.ready ## run the unit tests only
-	@$(RUN)/python -m pytest tests/unit -q
+	@$(RUN)/python -m pytest -n $(WORKERS) tests/unit -q $(ARGS)
 
 rabbitmq-4: .venv/.ready ## run everything that speaks to a broker against RabbitMQ 4, where the installed one is 3 (with micromamba, or as root)
-	@deploy/local/need-rabbitmq
+	@command -v micromamba > /dev/null || deploy/local/need-rabbitmq
 	@server=$$(deploy/local/need-rabbitmq-4 .tools/rabbitmq-4) && ESRBRIDGE_RABBITMQ_SERVER=$$server \
-		$(RUN)/python -m pytest -n 2 --dist loadfile tests/integration/messaging tests/e2e/test_loop_processes.py
+		$(PYTEST) tests/integration/messaging tests/e2e/test_loop_processes.py tests/e2e/test_loop_kills.py
 
 e2e: .venv/.ready ## run the end-to-end tests only: the whole loop, in one process and in many
-	@deploy/local/need-rabbitmq
-	@$(RUN)/python -m pytest tests/e2e
+	@$(PYTEST) tests/e2e $(ARGS)
 
 lint: .venv/.ready ## check style and the import contracts
 	@$(RUN)/ruff format --check .
@@ -66,50 +78,47 @@ lint: .venv/.ready ## check style and the import contracts
 types: .venv/.ready ## check the types of the source
 	@$(RUN)/mypy
 
-check: lint types test ## everything CI checks
+check: lint types test test-system test-rabbitmq-installed ## everything CI checks
 
 format: .venv/.ready ## format the code
 	@$(RUN)/ruff format .
 	@$(RUN)/ruff check --fix .
 
 fuzz: .venv/.ready ## try every property on 5,000 examples instead of 100 (long)
-	@ESRBRIDGE_TEST_EXAMPLES=5000 $(RUN)/python -m pytest tests/unit/shared/esr tests/unit/shared/lms tests/unit/sandbox/esr -q
-	@ESRBRIDGE_TEST_EXAMPLES=5000 $(RUN)/python -m pytest tests/service/confirmations/test_commute.py -q
+	@ESRBRIDGE_TEST_EXAMPLES=5000 $(SOAK) tests/unit/shared/esr tests/unit/shared/lms tests/unit/sandbox/esr -q
+	@ESRBRIDGE_TEST_EXAMPLES=5000 $(SOAK) tests/service/confirmations/test_commute.py -q
 
 histories: .venv/.ready ## live through a million steps of invented histories, in no order (long)
-	@ESRBRIDGE_TEST_STEPS=1000000 ESRBRIDGE_TEST_PARTS=2 $(RUN)/python -m pytest tests/service/people/test_histories.py -q -s -n 2
+	@ESRBRIDGE_TEST_STEPS=1000000 ESRBRIDGE_TEST_PARTS=2 $(SOAK) tests/service/people/test_histories.py -q -s -n 2 --dist load
 
 tenants: .venv/.ready ## try 100,000 ways to reach one trust's data with another's rights (long)
-	@ESRBRIDGE_TEST_ATTEMPTS=100000 $(RUN)/python -m pytest tests/e2e/test_tenants.py -q -s
+	@ESRBRIDGE_TEST_ATTEMPTS=100000 $(SOAK) tests/e2e/test_tenants.py -q -s
 
 five-years: .venv/.ready ## live five years of nights with a thousand people, ESR and a Totara (long)
-	@ESRBRIDGE_TEST_PEOPLE=1000 ESRBRIDGE_TEST_DAYS=1826 $(RUN)/python -m pytest tests/service/years/test_five_years.py -q -s
+	@ESRBRIDGE_TEST_PEOPLE=1000 ESRBRIDGE_TEST_DAYS=1826 $(SOAK) tests/service/years/test_five_years.py -q -s
 
 month: .venv/.ready ## live a month of twenty trusts with lost, late and damaged files and sudden deaths (long)
-	@ESRBRIDGE_TEST_TRUSTS=20 ESRBRIDGE_TEST_PEOPLE=20 ESRBRIDGE_TEST_DAYS=31 $(RUN)/python -m pytest tests/service/month/test_month.py -q -s
+	@ESRBRIDGE_TEST_TRUSTS=20 ESRBRIDGE_TEST_PEOPLE=20 ESRBRIDGE_TEST_DAYS=31 $(SOAK) tests/service/month/test_month.py -q -s
 
 crash-points: .venv/.ready ## end the process before every single commit, publish and acknowledgement of the story (long)
-	@ESRBRIDGE_TEST_CRASH_POINTS=0 $(RUN)/python -m pytest tests/e2e/test_crash_points.py
+	@ESRBRIDGE_TEST_CRASH_POINTS=0 $(SOAK) tests/e2e/test_crash_points.py
 
 cluster: .venv/.ready ## live nights of ten trusts on three RabbitMQ nodes, of which one dies and another is cut off (long)
-	@deploy/local/need-rabbitmq
 	@ESRBRIDGE_TEST_CLUSTER_TRUSTS=$${ESRBRIDGE_TEST_CLUSTER_TRUSTS:-10} \
-		$(RUN)/python -m pytest tests/e2e/scale/test_broker_cluster.py -q
+		deploy/local/with-rabbitmq $(SOAK) tests/e2e/scale/test_broker_cluster.py -q
 
 replicas: .venv/.ready ## apply 300 files while replicas hang and die, and look for an account made of half a person (long)
-	@deploy/local/need-rabbitmq
-	@ESRBRIDGE_TEST_REPLICA_FILES=300 $(RUN)/python -m pytest tests/e2e/test_replicas.py -q
+	@ESRBRIDGE_TEST_REPLICA_FILES=300 deploy/local/with-rabbitmq $(SOAK) tests/e2e/test_replicas.py -q
 
 million: .venv/.ready ## apply a file of a million records of which one is poison (long)
-	@ESRBRIDGE_TEST_RECORDS=1000000 $(RUN)/python -m pytest tests/e2e/scale/test_million.py
+	@ESRBRIDGE_TEST_RECORDS=1000000 $(SOAK) tests/e2e/scale/test_million.py
 
 big-file: .venv/.ready ## split a file of a gigabyte in 150 MiB of memory, and die 40 times while splitting another (long)
-	@deploy/local/need-rabbitmq
 	@ESRBRIDGE_TEST_MEGABYTES=1000 ESRBRIDGE_TEST_KILLS=40 \
-		$(RUN)/python -m pytest tests/e2e/scale/test_memory.py tests/e2e/scale/test_kill.py
+		deploy/local/with-rabbitmq $(SOAK) tests/e2e/scale/test_memory.py tests/e2e/scale/test_kill.py
 
 faulty-files: .venv/.ready ## account for 10,000 files with faults of every kind (long)
-	@ESRBRIDGE_TEST_FAULTY_FILES=10000 $(RUN)/python -m pytest tests/e2e/scale/test_faulty_files.py
+	@ESRBRIDGE_TEST_FAULTY_FILES=10000 $(SOAK) tests/e2e/scale/test_faulty_files.py
 
 bench: .venv/.ready ## run the benchmarks and print ratios (not part of the tests)
 	@$(RUN)/python -m bench.reader
@@ -151,4 +160,4 @@ up: .venv/.ready ## start PostgreSQL and RabbitMQ for development, in the foregr
 	@$(RUN)/python -m esrbridge.local --dir .local
 
 clean: ## remove what was installed and made here; the demo's folder too
-	rm -rf .venv .tools .local .drill demo .mypy_cache .pytest_cache .ruff_cache .hypothesis .import_linter_cache
+	rm -rf .cache .venv .tools .local .drill demo .mypy_cache .pytest_cache .ruff_cache .hypothesis .import_linter_cache

@@ -58,7 +58,6 @@ def make_face(context: Context, component: Component, loops: Loops, follower: Fo
 def health_routes(name: str, context: Context, loops: Loops, follower: Follower) -> APIRouter:
     """Return health and metrics; they need no token and tell nothing personal."""
     router = APIRouter()
-    exposed = context.work.metrics
 
     @router.get("/health/live")
     async def live(response: Response) -> dict[str, object]:
@@ -87,6 +86,7 @@ def health_routes(name: str, context: Context, loops: Loops, follower: Follower)
     @router.get("/metrics", response_class=Response)
     async def metrics() -> Response:
         """Prometheus metrics of this service. Nobody else is asked: metrics have to say that the database is away."""
+        exposed = context.work.metrics
         waiting = {progress.name for progress in loops.progress if progress.waiting_for}
         stuck = {progress.name for progress in loops.progress if progress.stuck}
         reasons = Counter(progress.waiting_for for progress in loops.progress if progress.waiting_for)

@@ -1,13 +1,12 @@
 """A real Chromium, axe, and consoles to look at.
 
 Chromium comes from the system (``ESRBRIDGE_TEST_CHROMIUM`` names another one); axe and the identity provider come from
-npm, by the lock file beside this one. Where there is no Chromium or no npm, these tests are skipped and say so.
+npm, by the lock file beside this one.
 """
 
 import asyncio
 import os
 import shutil
-import socket
 import subprocess
 import threading
 from collections.abc import Callable, Coroutine, Iterator, Mapping
@@ -25,6 +24,8 @@ from services.console.web.app import provider_of
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
 from tests.service.console.web.rig import Web, web
+from tests.support.prerequisites import require_program
+from tests.support.waiting import wait_for_port
 
 HERE: Final = Path(__file__).parent
 SECONDS: Final = 60
@@ -32,10 +33,8 @@ SECONDS: Final = 60
 
 @pytest.fixture(scope="session")
 def chromium() -> str:
-    found = os.environ.get("ESRBRIDGE_TEST_CHROMIUM") or shutil.which("chromium") or shutil.which("chromium-browser")
-    if not found:
-        pytest.skip("no Chromium: install it (Debian, Ubuntu: apt-get install chromium)")
-    return found
+    path = os.environ.get("ESRBRIDGE_TEST_CHROMIUM") or shutil.which("chromium") or shutil.which("chromium-browser")
+    return path or require_program("chromium", "chromium")
 
 
 @pytest.fixture(scope="session")
@@ -43,9 +42,7 @@ def node_modules() -> Path:
     folder = HERE / "node_modules"
     wanted = ("axe-core/axe.min.js", "oidc-provider/package.json")
     if not all((folder / name).exists() for name in wanted):
-        npm = shutil.which("npm")
-        if not npm:
-            pytest.skip("no npm: install it (Debian, Ubuntu: apt-get install npm)")
+        npm = require_program("npm", "npm")
         command = [npm, "ci", "--ignore-scripts", "--no-audit", "--no-fund"]
         subprocess.run(command, cwd=HERE, check=True, capture_output=True, timeout=600)
     return folder
@@ -134,7 +131,7 @@ def serving(
     ready.wait(SECONDS)
     try:
         assert not failed
-        wait_for(port)
+        wait_for_port(port)
         yield made[0]
     finally:
         if server:
@@ -144,14 +141,3 @@ def serving(
 
 def free_port() -> int:
     return free_ports(1)[0]
-
-
-def wait_for(port: int) -> None:
-    """Wait until something listens."""
-    for _ in range(SECONDS * 20):
-        with socket.socket() as one:
-            one.settimeout(1)
-            if one.connect_ex(("127.0.0.1", port)) == 0:
-                return
-        threading.Event().wait(0.05)
-    raise TimeoutError(port)

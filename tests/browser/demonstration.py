@@ -10,7 +10,8 @@ from pathlib import Path
 
 from playwright.sync_api import Page
 
-from tests.browser.conftest import free_port, wait_for
+from tests.browser.conftest import free_port
+from tests.support.waiting import wait_for_port
 
 SECONDS = 300
 
@@ -27,7 +28,7 @@ def demonstrated(folder: Path) -> Iterator[tuple[str, str]]:
         serve = [sys.executable, "-m", "esrbridge.console", str(folder), "--port", str(port)]
         process = subprocess.Popen(serve, stdout=out, stderr=subprocess.STDOUT, env=clean | {"PYTHONUNBUFFERED": "1"})
         try:
-            wait_for(port)
+            wait_for_port(port)
             found = re.search(r"Password:\s+(\S+)", log.read_text(encoding="utf-8"))
             assert found is not None
             yield f"http://127.0.0.1:{port}", found.group(1)

@@ -1,12 +1,14 @@
 """What is looked at on every page: that axe finds nothing, that it fits a phone, and that nothing else goes wrong."""
 
+import os
 import re
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
 from typing import Any, Final
 
 from playwright.sync_api import Browser, BrowserContext, ConsoleMessage, Page, Request
+from playwright.sync_api import Error as PlaywrightError
 
 from services.console.web.access.rights import Caller
 from shared.config.console import RoleName
@@ -42,11 +44,9 @@ class Look:
             self.troubles.append(f"asked another host: {request.url}")
 
     def at(self, name: str) -> None:
-        """Look at the page as it is now, at a desk and on a phone, and keep pictures of it."""
-        OUTPUT.mkdir(exist_ok=True)
+        """Look at the page as it is now, at a desk and on a phone."""
         for width, size in (("desk", DESK), ("phone", PHONE)):
             self.page.set_viewport_size({"width": size["width"], "height": size["height"]})
-            self.page.screenshot(path=OUTPUT / f"{name}-{width}.png", full_page=True)
             assert (name, self.violations()) == (name, [])
             wide = self.page.evaluate("document.documentElement.scrollWidth")
             assert (name, width, wide <= size["width"]) == (name, width, True)
@@ -55,20 +55,33 @@ class Look:
 
     def violations(self) -> list[tuple[str, list[str]]]:
         """Return what axe finds: the rule, and the elements."""
-        self.page.evaluate(self._axe)
+        if not self.page.evaluate("'axe' in window"):
+            self.page.evaluate(self._axe)
         found: dict[str, Any] = self.page.evaluate(
             "tags => axe.run(document, {runOnly: {type: 'tag', values: tags}})", RULES
         )
         return [(one["id"], [node["html"][:200] for node in one["nodes"]]) for one in found["violations"]]
 
 
+def looking(browser: Browser, axe: str, served: Served, **options: Any) -> AbstractContextManager[Look]:
+    return open_page(browser, axe, served.url, **options)
+
+
 @contextmanager
-def looking(browser: Browser, axe: str, served: Served, **more: Any) -> Iterator[Look]:
-    """A fresh browser that has nothing in it."""
-    context = browser.new_context(base_url=served.url, **more)
-    context.set_default_timeout(30_000)
+def open_page(browser: Browser, axe: str, url: str, **options: Any) -> Iterator[Look]:
+    """Open a page in an empty browser context. If the test fails, save a screenshot of each open tab."""
+    context = browser.new_context(base_url=url, **options)
+    context.set_default_timeout(60_000)
     try:
-        yield Look(context.new_page(), axe, served.url)
+        yield Look(context.new_page(), axe, url)
+    except Exception as error:
+        test_name = re.sub(r"\W+", "-", os.environ["PYTEST_CURRENT_TEST"])[:200]
+        for number, page in enumerate(context.pages, 1):
+            path = OUTPUT / f"{test_name}{number}.png"
+            with suppress(PlaywrightError):  # a crashed page must not hide the failure itself
+                page.screenshot(path=path, full_page=True)
+                error.add_note(f"screenshot: {path}")
+        raise
     finally:
         context.close()
 

@@ -8,7 +8,7 @@ from playwright.sync_api import Browser, expect
 
 from shared.saved.workbooks import sheets_of
 from tests.browser.conftest import Served
-from tests.browser.looking import OUTPUT, looking, sign_in
+from tests.browser.looking import looking, sign_in
 from tests.browser.test_journeys import press, tab_to, type_in
 from tests.service.console.web.test_compliance import FIGURES, MONTHS, NAME, ROW, listed
 
@@ -77,9 +77,6 @@ def test_the_page_prints_on_one_sheet(browser: Browser, axe: str, console: Serve
         sign_in(console, seen.page.context, "viewer")
         seen.page.goto(f"{PAGE}?by=organisation")
         printed = seen.page.pdf(format="A4", prefer_css_page_size=True, print_background=True)
-        seen.page.emulate_media(media="print")
-        seen.page.set_viewport_size({"width": 718, "height": 1000})
-        seen.page.screenshot(path=OUTPUT / "compliance-print.png", full_page=True)
         assert len(re.findall(rb"/Type\s*/Page\b", printed)) == 1
 
 

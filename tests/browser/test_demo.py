@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from tests.browser.demonstration import demonstrated, enter
-from tests.browser.looking import Look
+from tests.browser.looking import open_page
 
 VALUE = re.compile(r"(?<=/)[^/?]*\d[^/?]*|(?<==)[^&]*")
 """What differs between addresses of one kind of page: ids, numbers and what is chosen."""
@@ -25,54 +25,49 @@ def test_every_link_of_the_demonstration_leads_somewhere_and_no_page_has_a_fault
     browser: Browser, axe: str, demonstration: tuple[str, str]
 ) -> None:
     url, password = demonstration
-    context = browser.new_context(base_url=url)
-    seen = Look(context.new_page(), axe, url)
-    enter(seen.page, "everything", password)
-    waiting, visited, kinds = ["/trusts/999/tonight"], set[str](), Counter[str]()
-    while waiting:
-        path = waiting.pop()
-        if path in visited:
-            continue
-        visited.add(path)
-        kind = VALUE.sub("", path)
-        kinds[kind] += 1
-        if kinds[kind] > SOME:  # of many alike it is enough that they are there
-            assert (path, context.request.get(path).status) == (path, 200)
-            continue
-        answer = seen.page.goto(path)
-        assert answer is not None
-        assert (path, answer.status) == (path, 200)
-        assert (path, seen.violations(), seen.troubles) == (path, [], [])
-        links = seen.page.eval_on_selector_all(
-            "a[href]:not([download])", "all => all.map(one => one.getAttribute('href'))"
-        )
-        waiting += [link for link in links if link.startswith("/") and link not in visited]
-    assert len(visited) > 12
-    assert any("/dead-letters/" in path for path in visited)
-    context.close()
+    with open_page(browser, axe, url) as seen:
+        enter(seen.page, "everything", password)
+        waiting, visited, kinds = ["/trusts/999/tonight"], set[str](), Counter[str]()
+        while waiting:
+            path = waiting.pop()
+            if path in visited:
+                continue
+            visited.add(path)
+            kind = VALUE.sub("", path)
+            kinds[kind] += 1
+            if kinds[kind] > SOME:  # of many alike it is enough that they are there
+                assert (path, seen.page.request.get(path).status) == (path, 200)
+                continue
+            answer = seen.page.goto(path)
+            assert answer is not None
+            assert (path, answer.status) == (path, 200)
+            assert (path, seen.violations(), seen.troubles) == (path, [], [])
+            links = seen.page.eval_on_selector_all(
+                "a[href]:not([download])", "all => all.map(one => one.getAttribute('href'))"
+            )
+            waiting += [link for link in links if link.startswith("/") and link not in visited]
+        assert len(visited) > 12
+        assert any("/dead-letters/" in path for path in visited)
 
 
 def test_a_record_that_is_mended_on_a_page_is_applied_and_its_case_closes(
     browser: Browser, axe: str, demonstration: tuple[str, str]
 ) -> None:
-    del axe
     url, password = demonstration
-    context = browser.new_context(base_url=url)
-    context.set_default_timeout(60_000)
-    page = context.new_page()
-    enter(page, "operator", password)
-    page.goto("/trusts/999/dead-letters")
-    page.locator("td a[href*='/dead-letters/']").first.click()
-    page.select_option("#edit-column", "date_from")
-    page.fill("#edit-value", "2026-02-28")
-    page.fill("#edit-why", "typing error")
-    page.get_by_role("button", name="Change and replay").click()
-    expect(page.get_by_text("The record was changed and sent.")).to_be_visible()
-    letter = page.url
-    for _ in range(60):
-        page.goto(letter)
-        if page.get_by_text("Resolved", exact=True).count():
-            break
-        page.wait_for_timeout(500)
-    expect(page.get_by_text("Resolved", exact=True)).to_be_visible()
-    context.close()
+    with open_page(browser, axe, url) as seen:
+        page = seen.page
+        enter(page, "operator", password)
+        page.goto("/trusts/999/dead-letters")
+        page.locator("td a[href*='/dead-letters/']").first.click()
+        page.select_option("#edit-column", "date_from")
+        page.fill("#edit-value", "2026-02-28")
+        page.fill("#edit-why", "typing error")
+        page.get_by_role("button", name="Change and replay").click()
+        expect(page.get_by_text("The record was changed and sent.")).to_be_visible()
+        letter = page.url
+        for _ in range(60):
+            page.goto(letter)
+            if page.get_by_text("Resolved", exact=True).count():
+                break
+            page.wait_for_timeout(500)
+        expect(page.get_by_text("Resolved", exact=True)).to_be_visible()

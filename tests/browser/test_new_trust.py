@@ -7,7 +7,7 @@ from playwright.sync_api import Browser, expect
 
 from esrbridge.lms import IN_PROCESS
 from tests.browser.demonstration import demonstrated, enter
-from tests.browser.looking import Look
+from tests.browser.looking import open_page
 from tests.browser.test_journeys import press, tab_to, type_in
 
 HERE = "/trusts/999/mappings"
@@ -17,10 +17,7 @@ def test_a_new_trusts_competences_are_mapped_without_typing_an_id(browser: Brows
     lms = {"driver": "sandbox", "url": f"{IN_PROCESS}sandbox-lms.sqlite"}
     trust = {"vpd": "999", "name": "New Hospital", "profile": "esr-cstf", "lms": lms}
     (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}), encoding="utf-8")
-    with demonstrated(tmp_path) as (url, password):
-        context = browser.new_context(base_url=url)
-        context.set_default_timeout(60_000)
-        seen = Look(context.new_page(), axe, url)
+    with demonstrated(tmp_path) as (url, password), open_page(browser, axe, url) as seen:
         page = seen.page
         enter(page, "everything", password)
         press(page, f"a[href='{HERE}']")
@@ -45,4 +42,3 @@ def test_a_new_trusts_competences_are_mapped_without_typing_an_id(browser: Brows
         expect(page.get_by_text("The draft is in force")).to_be_visible()
         expect(page.get_by_role("heading", name="In force: version 1")).to_be_visible()
         seen.at("new-trust-mapped")
-        context.close()

@@ -3,14 +3,15 @@
 import subprocess
 from collections.abc import Iterator, Mapping
 from pathlib import Path
-from shutil import which
 
 import pytest
 from playwright.sync_api import Browser, Page, expect
 
 from shared.config.console import ConsoleSettings, Grant, SignIn
-from tests.browser.conftest import HERE, Served, free_port, serving, wait_for
+from tests.browser.conftest import HERE, Served, free_port, serving
 from tests.browser.looking import looking
+from tests.support.prerequisites import require_program
+from tests.support.waiting import wait_for_port
 
 SECRET = "a secret of the tests"
 
@@ -19,14 +20,13 @@ SECRET = "a secret of the tests"
 def provider(node_modules: Path) -> Iterator[tuple[str, int]]:
     """The provider's address, and the port at which it expects the console."""
     del node_modules
-    node = which("node")
-    assert node is not None
+    node = require_program("node", "nodejs")
     port, console = free_port(), free_port()
     back = f"http://127.0.0.1:{console}"
     command = [node, "provider.mjs", str(port), f"{back}/sign-in/callback", f"{back}/signed-out"]
     process = subprocess.Popen(command, cwd=HERE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
-        wait_for(port)
+        wait_for_port(port)
         yield f"http://127.0.0.1:{port}", console
     finally:
         process.terminate()

@@ -7,7 +7,6 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -25,6 +24,8 @@ from esrbridge.local.processes import free_ports
 from shared.db.migrate import migrate_at
 from shared.db.releases import SERVICES
 from tests.e2e import story
+from tests.support.databases import tune_for_tests
+from tests.support.waiting import eventually
 
 TOKEN = "a-token-of-this-test-only"
 DEADLINE = 90.0
@@ -73,6 +74,9 @@ class Stack:
         ``emptied``: the broker, which loses all that it held.
         """
         if name in ("rabbitmq", "emptied"):
+            if name == "emptied" and self.broker.container:  # its files are out of reach once it is killed
+                self.broker.control("stop_app")
+                self.broker.control("reset")
             self.broker.kill()
             if name == "emptied" and self.broker.node:
                 shutil.rmtree(self.broker.node.folder / "data")
@@ -113,11 +117,7 @@ class Stack:
 
     async def until(self, what: str, condition: Callable[[], Awaitable[bool]]) -> None:
         """Wait until a condition holds; fail with the logs' last lines when it does not in time."""
-        end = time.monotonic() + DEADLINE
-        while not await condition():
-            if time.monotonic() > end:
-                raise AssertionError(f"not within {DEADLINE} s: {what}\n{self.logs()}")
-            await asyncio.sleep(0.1)
+        await eventually(condition, timeout_seconds=DEADLINE, explain=lambda: f"{what}\n{self.logs()}")
 
     def logs(self) -> str:
         """Return the last lines of every log."""
@@ -178,6 +178,7 @@ def running_stack(
         trusts.append(story.trust(vpd, lms) | {"accounts": dict(accounts)})
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts}))
     with postgres(cluster, prefer_wheel=True) as server:
+        tune_for_tests(server.url)
         asyncio.run(migrate_at(server.url, passwords))
         stack = Stack(folder, server.url, passwords, ports, broker, cluster)
         try:

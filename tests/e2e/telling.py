@@ -2,9 +2,6 @@
 
 import asyncio
 import json
-import os
-import subprocess
-import sys
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from functools import partial
@@ -15,6 +12,7 @@ from shared.db.engine import Reader, make_engine
 from shared.db.releases import SERVICES
 from tests.e2e import story
 from tests.e2e.stack import TOKEN, Stack
+from tests.support.cli import run_cli
 
 STEPS = 6
 """Five files, and the mending of the dead letter."""
@@ -111,12 +109,16 @@ class Telling:
 
     async def _dead(self, action: str, *arguments: str) -> Any:
         url = f"http://127.0.0.1:{self._stack.ports['console']}"
-        command = [sys.executable, "-m", "esrbridge.cli", "dead", action, url, *arguments, "--trust", self._vpd]
-        done = await asyncio.to_thread(
-            subprocess.run, command, capture_output=True, text=True, env=os.environ | {"ESRBRIDGE_API_TOKEN": TOKEN}
-        )
-        assert done.returncode == 0, done.stderr
+        command = ("dead", action, url, *arguments, "--trust", self._vpd)
+        done = await asyncio.to_thread(run_cli, *command, env={"ESRBRIDGE_API_TOKEN": TOKEN})
         return json.loads(done.stdout) if action == "edit" else done.stdout
+
+
+def assert_logs_hold_no_personal_data(stack: Stack) -> None:
+    logs = "\n".join(path.read_text(errors="replace") for path in stack.folder.glob("*.log"))
+    assert "file complete" in logs
+    for personal in ("Sampleton", "Mockford", "Placeholder", "Specimen", "QQ123456", "19900115", "trust.example"):
+        assert personal not in logs, personal
 
 
 async def observe(stack: Stack, vpd: str) -> dict[str, Any]:

@@ -6,6 +6,7 @@ integration tries some points of each kind; ``make crash-points`` tries every on
 
 import os
 import random
+import shutil
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -27,6 +28,7 @@ from shared.config import load_config
 from shared.messaging.memory import MemoryBroker, MemorySubscription
 from shared.messaging.message import Message
 from tests.e2e import story
+from tests.support.waiting import run_in_thread
 
 VPD = "999"
 KINDS = ("commit", "publish", "ack")
@@ -43,7 +45,6 @@ class Fate:
 
     def __init__(self, kind: str = "", at: int = 0) -> None:
         self.passed: Counter[str] = Counter()
-        self.struck = False
         self._kind = kind
         self._at = at
 
@@ -51,12 +52,11 @@ class Fate:
         """Pass a point, or die there."""
         self.passed[kind] += 1
         if kind == self._kind and self.passed[kind] == self._at:
-            self.struck = True
             raise Death
 
 
 @contextmanager
-def _struck_by(fate: Fate, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+def _struck_by(fate: Fate) -> Iterator[None]:
     publish, ack = MemoryBroker.publish, MemorySubscription.ack
 
     async def fatal_publish(self: MemoryBroker, messages: Sequence[Message]) -> None:
@@ -70,7 +70,7 @@ def _struck_by(fate: Fate, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     def fatal_commit(_: Connection) -> None:
         fate.reach("commit")
 
-    with monkeypatch.context() as patch:
+    with pytest.MonkeyPatch.context() as patch:
         patch.setattr(MemoryBroker, "publish", fatal_publish)
         patch.setattr(MemorySubscription, "ack", fatal_ack)
         event.listen(Engine, "commit", fatal_commit)
@@ -80,27 +80,45 @@ def _struck_by(fate: Fate, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
             event.remove(Engine, "commit", fatal_commit)
 
 
+@pytest.fixture(scope="module")
+def point_counts(tmp_path_factory: pytest.TempPathFactory) -> Counter[str]:
+    """How many points of each kind an undisturbed story passes."""
+    counter = Fate()
+    with _struck_by(counter):
+        assert run_in_thread(_tell(_prepared(tmp_path_factory.mktemp("calm") / "bridge"))) == story.expected(VPD)
+    return counter.passed
+
+
 @pytest.mark.parametrize("kind", KINDS)
 async def test_a_death_before_any_commit_publish_or_acknowledgement_changes_nothing_of_the_end(
-    tmp_path: Path, kind: str, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, kind: str, point_counts: Counter[str]
 ) -> None:
-    calm = Fate()
-    with _struck_by(calm, monkeypatch):
-        assert await _tell(_prepared(tmp_path / "calm")) == story.expected(VPD)
-    points = range(1, calm.passed[kind] + 1)
-    chosen = sorted(random.Random(kind).sample(points, SAMPLES)) if SAMPLES else points
+    points = range(1, point_counts[kind] + 1)
+    assert points
+    for point in sorted(random.Random(kind).sample(points, SAMPLES)) if SAMPLES else points:
+        folder = tmp_path / str(point)
+        await _crash(folder, kind, point)
+        assert await _tell(folder) == story.expected(VPD), f"after a crash before {kind} number {point}"
+        shutil.rmtree(folder)
 
-    for point in chosen:
-        folder = _prepared(tmp_path / str(point))
-        fate = Fate(kind, point)
-        with _struck_by(fate, monkeypatch):
+
+async def _crash(folder: Path, kind: str, point: int) -> None:
+    """Leave a bridge in ``folder`` that crashed at this point.
+
+    Batch sizes vary, so a run may end before it reaches a late point. The next run then crashes at that run's last.
+    """
+    while True:
+        fate, crashed = Fate(kind, point), False
+        with _struck_by(fate):
             try:
-                await _tell(folder)
+                await _tell(_prepared(folder))
             except* Death:
-                pass
-            ended = await _tell(folder)
-        assert fate.struck or point > 0.8 * len(points), "the story passes fewer points than it did before"
-        assert ended == story.expected(VPD), f"after a death before {kind} number {point}"
+                crashed = True
+        if crashed:
+            return
+        assert 0 < fate.passed[kind] < point, f"the run did not crash before {kind} number {point}"
+        point = fate.passed[kind]
+        shutil.rmtree(folder)
 
 
 def _prepared(folder: Path) -> Path:

@@ -8,8 +8,7 @@ from typing import Any
 
 import pytest
 
-from esrbridge.embedded import STATE, archive_of
-from esrbridge.local.postgres import postgres
+from esrbridge.embedded import archive_of
 from esrbridge.once import log_file
 from services.ingest.towards_esr import answers as answers_module
 from services.ingest.towards_esr.requests import FileActionError, Requests
@@ -17,6 +16,7 @@ from shared.errors import TransientError
 from shared.esr.profile import load_profile
 from tests.e2e import feed, story
 from tests.e2e.trusts import Trust, act, later, open_trust, put, status
+from tests.support.embedded import keep_database_running
 
 DAY = date(2026, 3, 2)
 """The day of the first full file; the story's clock stands on the evening after it."""
@@ -29,7 +29,7 @@ STAFF = range(1001, 1101)
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """A one-shot folder whose PostgreSQL runs on between the tests, and whose log is written."""
     folder = tmp_path_factory.mktemp("settled")
-    with log_file(folder), postgres(folder / STATE / "postgres", prefer_wheel=True):
+    with log_file(folder), keep_database_running(folder):
         yield folder
 
 

@@ -12,8 +12,6 @@ from typing import Any, BinaryIO
 
 import pytest
 
-from esrbridge.embedded import STATE
-from esrbridge.local.postgres import postgres
 from esrbridge.once import log_file
 from services.console import store as console
 from services.console.dead_letters.actions import Operator
@@ -26,6 +24,7 @@ from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from tests.e2e import feed, story
 from tests.e2e.trusts import LMS, Trust, act, later, open_trust, put, status
+from tests.support.embedded import keep_database_running
 
 DAY = date(2026, 3, 2)
 STAFF = range(1001, 1101)
@@ -35,7 +34,7 @@ STAFF = range(1001, 1101)
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """A one-shot folder whose PostgreSQL runs on between the tests, and whose log is written."""
     folder = tmp_path_factory.mktemp("incidents")
-    with log_file(folder), postgres(folder / STATE / "postgres", prefer_wheel=True):
+    with log_file(folder), keep_database_running(folder):
         yield folder
 
 

@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 import uvicorn
 
-from esrbridge.local.processes import wait_until
 from esrbridge.once import log_file
 from sandbox.moodle import http as moodle_http
 from sandbox.moodle.schema import TOKEN
@@ -19,6 +18,7 @@ from sandbox.products import KNOWN, furnished_moodle, furnished_totara
 from sandbox.totara import http as totara_http
 from tests.e2e import feed
 from tests.e2e.trusts import Trust, later, open_trust
+from tests.support.waiting import eventually_sync
 
 VPD = "999"
 FERN, ROWAN = 9_000_001, 9_000_002
@@ -47,7 +47,7 @@ def served(app: Any) -> Iterator[str]:
     thread = threading.Thread(target=server.run, kwargs={"sockets": [listener]}, daemon=True)
     thread.start()
     try:
-        assert wait_until(lambda: server.started, 10)
+        eventually_sync(lambda: server.started)
         yield f"http://127.0.0.1:{listener.getsockname()[1]}"
     finally:
         server.should_exit = True

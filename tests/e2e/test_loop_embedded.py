@@ -25,6 +25,7 @@ from shared.messaging.memory import Chaos
 from shared.messaging.message import Message
 from shared.messaging.topology import DEAD, RECORDS
 from tests.e2e import story
+from tests.support.cli import run_cli
 
 VPD = "999"
 LMS = "lms.sqlite"
@@ -52,16 +53,18 @@ async def test_the_story_ends_the_same_when_messages_are_doubled_reordered_and_a
     assert await _tell(folder, chaos) == story.expected(VPD)
 
 
+@pytest.mark.system
+@pytest.mark.usefixtures("without_template")
 def test_killing_a_one_shot_run_at_any_moment_and_running_again_ends_the_same(folder: Path) -> None:
     moments = random.Random(7)
     for name, content in story.files(VPD):
         story.put(folder, VPD, name, content)
         _run_and_kill(folder, after=moments.uniform(0.6, 3.0))
-        report = _run(folder, "once", str(folder), "--now", story.NOW, "--json", codes=(0, 1))
+        report = _run("once", str(folder), "--now", story.NOW, "--json", codes=(0, 1))
         assert report["trusts"][VPD]["files"][-1]["status"] == "complete"
-    (letter,) = _run(folder, "dead", "list", str(folder), "--json")
-    _run(folder, "dead", "edit", str(folder), letter["id"], "--set", "date_from=2026-02-28", "--why", "typing error")
-    (told,) = _run(folder, "dead", "replay", str(folder), letter["id"], "--now", story.NOW, "--json")
+    (letter,) = _run("dead", "list", str(folder), "--json")
+    _run("dead", "edit", str(folder), letter["id"], "--set", "date_from=2026-02-28", "--why", "typing error")
+    (told,) = _run("dead", "replay", str(folder), letter["id"], "--now", story.NOW, "--json")
 
     assert told["state"] == "resolved"
     assert asyncio.run(_look(folder)) == story.expected(VPD)
@@ -175,10 +178,9 @@ def _run_and_kill(folder: Path, after: float) -> None:
         process.wait()
 
 
-def _run(folder: Path, *arguments: str, codes: tuple[int, ...] = (0,)) -> Any:
-    del folder
-    done = subprocess.run(_command(*arguments), capture_output=True, text=True, check=False, timeout=120)
-    assert done.returncode in codes, done.stderr
+def _run(*arguments: str, codes: tuple[int, ...] = (0,)) -> Any:
+    done = run_cli(*arguments, code=None)
+    assert done.exit_code in codes, done.stderr
     return json.loads(done.stdout)
 
 

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from esrbridge.embedded import STATE, archive_of
-from esrbridge.local.postgres import postgres
+from esrbridge.embedded import archive_of
 from esrbridge.once import log_file
 from shared.errors import StorageUnavailableError
 from tests.e2e import story
 from tests.e2e.trusts import Trust, open_trust, status
+from tests.support.embedded import keep_database_running
 
 COMPLETE = ("complete", "")
 
@@ -19,7 +19,7 @@ COMPLETE = ("complete", "")
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     folder = tmp_path_factory.mktemp("lost")
-    with log_file(folder), postgres(folder / STATE / "postgres", prefer_wheel=True):
+    with log_file(folder), keep_database_running(folder):
         yield folder
 
 

@@ -16,7 +16,7 @@ from typing import Any
 
 import pytest
 
-from esrbridge.local import rabbitmq
+from esrbridge.local import LocalRabbitMQ
 from sandbox import database
 from tests.e2e import feed, story
 from tests.e2e.stack import Stack, running_stack
@@ -46,10 +46,10 @@ RECORDER = [
 
 
 @pytest.fixture
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
+def stack(tmp_path_factory: pytest.TempPathFactory, rabbitmq_url: str) -> Iterator[Stack]:
     folder = tmp_path_factory.mktemp
+    broker = LocalRabbitMQ(rabbitmq_url, "given")
     with (
-        rabbitmq(folder("broker"), given=os.environ.get("ESRBRIDGE_TEST_BROKER_URL")) as broker,
         running_stack(
             folder("stack"), folder("cluster"), broker, [VPD], ["ingest", *OUTBOUND, *DECIDING], {"fields": FIELDS}
         ) as running,

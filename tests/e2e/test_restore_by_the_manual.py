@@ -13,12 +13,14 @@ from typing import Any
 
 import asyncpg
 import pytest
+from yarl import URL
 
-from esrbridge.local import postgres, rabbitmq
+from esrbridge.local import postgres
 from esrbridge.local.wheel import programs_for
 from shared.db.releases import SERVICES
 from tests.e2e import story
 from tests.e2e.stack import Stack, running_stack
+from tests.support.brokers import start_broker
 
 VPD = "901"
 MANUAL = (Path(__file__).parents[2] / "docs" / "operating.md").read_text("utf-8")
@@ -28,11 +30,9 @@ MANUAL = (Path(__file__).parents[2] / "docs" / "operating.md").read_text("utf-8"
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
     folder = tmp_path_factory.mktemp
     with (
-        rabbitmq(folder("broker"), given=os.environ.get("ESRBRIDGE_TEST_BROKER_URL")) as broker,
+        start_broker(folder("broker")) as broker,
         running_stack(folder("stack"), folder("cluster"), broker, [VPD]) as running,
     ):
-        if broker.node is None:
-            pytest.skip("the manual's commands are for a broker that may be emptied")
         yield running
 
 
@@ -50,11 +50,11 @@ def shell(said: str, folder: Path, **settings: str) -> None:
 
 
 def rabbitmqctl(stack: Stack, said: str) -> None:
-    """Run commands of the manual on the private node, whose user has another name."""
+    """Run commands of the manual on the test's node, whose user may have another name."""
     for line in said.splitlines():
-        program, *arguments = shlex.split(line.replace("esrbridge", "guest"))
+        program, *arguments = shlex.split(line.replace("esrbridge", URL(stack.broker.url).user))
         assert program == "rabbitmqctl"
-        stack.broker.node.control(*arguments)
+        stack.broker.control(*arguments)
 
 
 async def files(stack: Stack) -> Mapping[str, str]:

@@ -86,7 +86,8 @@ async def test_a_trace_leads_from_a_line_to_the_account_and_from_a_completion_to
     assert any(completed | {"confirmations.CompletionRejected"} <= names for names in told)
     for trace in traces:
         first = {span.span_id for span in trace if not span.parent_span_id}
-        assert {span.parent_span_id for span in trace if span.parent_span_id} <= first or not first
+        assert len(first) == 1, f"no single root span: {[span.name for span in trace]}"
+        assert {span.parent_span_id for span in trace if span.parent_span_id} <= first
     said = {value.value.string_value for trace in traces for span in trace for value in span.attributes}
     assert not said & {"Sampleton", "Mockford", "Fern", "9000001", "QQ123456A", "19900115"}
 

@@ -1,25 +1,22 @@
 """A real directory: OpenLDAP's slapd on a port of this machine, with people in it."""
 
-import shutil
 import signal
-import socket
 import subprocess
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-import pytest
-
-from esrbridge.local.processes import free_ports, wait_until
+from esrbridge.local.processes import free_ports
 from shared.config.accounts import DirectorySettings
+from tests.support.prerequisites import require_program
+from tests.support.waiting import wait_for_port
 
 BASE = "ou=people,dc=trust,dc=example"
 BIND = "cn=reader,dc=trust,dc=example"
 PASSWORD = "canary-directory-4711"
 ELSEWHERE = "127.0.0.2"
 """An address of this machine that is not taken for one: there the plain port has to be secured first."""
-_PATH = "/usr/sbin:/usr/local/sbin:/usr/lib/openldap:/usr/bin:/bin"
 
 _CONFIG = """
 include /etc/ldap/schema/core.schema
@@ -68,9 +65,7 @@ class DirectoryServer:
 @contextmanager
 def directory_server(folder: Path, certificate: Path, people: Mapping[str, str]) -> Iterator[DirectoryServer]:
     """Serve a directory of these people: user name (``uid``) to employee number. ``certificate``: PEM with its key."""
-    slapd, slapadd = shutil.which("slapd", path=_PATH), shutil.which("slapadd", path=_PATH)
-    if slapd is None or slapadd is None:
-        pytest.fail("OpenLDAP's server is not installed: see deploy/local/need-server")
+    slapd, slapadd = require_program("slapd", "slapd"), require_program("slapadd", "slapd")
     (folder / "data").mkdir(parents=True)
     config = folder / "slapd.conf"
     config.write_text(_CONFIG.format(folder=folder, bind=BIND, password=PASSWORD, certificate=certificate))
@@ -85,17 +80,12 @@ def directory_server(folder: Path, certificate: Path, people: Mapping[str, str])
         process = subprocess.Popen([slapd, "-d", "0", "-f", config, "-h", addresses], stdout=log, stderr=log)
     server = DirectoryServer(process, plain, secured, certificate, secret)
     try:
-        assert wait_until(lambda: _answers(plain) and _answers(secured), 20), (folder / "log").read_text()
+        for port in (plain, secured):
+            wait_for_port(port, explain=(folder / "log").read_text)
         yield server
     finally:
         process.send_signal(signal.SIGTERM)
         process.wait(10)
-
-
-def _answers(port: int) -> bool:
-    with socket.socket() as probe:
-        probe.settimeout(1)
-        return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
 def _entries(people: Mapping[str, str]) -> str:

@@ -5,17 +5,16 @@ import shutil
 import subprocess
 from pathlib import Path
 
-import pytest
 import yaml
+
+from tests.support.prerequisites import require_program
 
 MONITORING = Path(__file__).parents[2] / "deploy" / "monitoring"
 CASES = Path(__file__).with_name("alerts.test.yml")
 
 
 def promtool(*arguments: str | Path) -> None:
-    program = shutil.which("promtool")
-    if program is None:
-        pytest.fail("Prometheus is not installed: see deploy/local/need-server")
+    program = require_program("promtool", "prometheus")
     ended = subprocess.run([program, *arguments], capture_output=True, text=True, timeout=300, check=False)
     assert ended.returncode == 0, ended.stdout + ended.stderr
 

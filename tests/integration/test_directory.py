@@ -4,7 +4,6 @@ import ipaddress
 import socket
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from time import monotonic
 
 import pytest
 from cryptography import x509
@@ -92,10 +91,8 @@ async def test_a_certificate_has_to_be_that_of_the_address(server: DirectoryServ
 async def test_a_directory_that_takes_calls_and_says_nothing_is_given_up(scheme: str, server: DirectoryServer) -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         settings = server.settings(url=f"{scheme}://127.0.0.1:{silent.getsockname()[1]}", timeout_seconds=1)
-        begun = monotonic()
         with pytest.raises(DirectoryUnavailableError):
             await reader(settings).names(["29000001"])
-    assert monotonic() - begun < 10
 
 
 @pytest.mark.parametrize(

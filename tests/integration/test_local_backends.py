@@ -23,8 +23,7 @@ from esrbridge.local.processes import command_line, end_process, free_ports, rea
 from esrbridge.local.rabbitmq import find_server
 from esrbridge.local.rabbitmq_node import running_node
 from shared.errors import BackendUnavailableError
-
-needs_rabbitmq = pytest.mark.skipif(find_server() is None, reason="rabbitmq-server is not installed here")
+from tests.support.brokers import require_installed_rabbitmq
 
 # Starts a backend, does something with it, says so, and then waits to be killed.
 POSTGRES_OWNER = """
@@ -58,6 +57,7 @@ def without_docker(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
 
 @pytest.fixture(scope="module")
 def broker(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[LocalRabbitMQ, Path]]:
+    require_installed_rabbitmq()
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("DOCKER_HOST", "unix:///nowhere/docker.sock")
         folder = tmp_path_factory.mktemp("broker") / "a folder with spaces"
@@ -219,7 +219,6 @@ def test_data_of_a_postgres_we_do_not_have_is_refused_with_both_versions(tmp_pat
 # --- RabbitMQ ---------------------------------------------------------------------------------------------------
 
 
-@needs_rabbitmq
 async def test_a_persistent_message_in_a_quorum_queue_survives_the_killing_of_the_node(
     broker: tuple[LocalRabbitMQ, Path],
 ) -> None:
@@ -241,7 +240,6 @@ async def test_a_persistent_message_in_a_quorum_queue_survives_the_killing_of_th
         await found.ack()
 
 
-@needs_rabbitmq
 def test_a_private_node_listens_on_the_loopback_address_only(broker: tuple[LocalRabbitMQ, Path]) -> None:
     running, folder = broker
     assert running.node is not None
@@ -262,7 +260,6 @@ def own_address() -> str:
         return str(probe.getsockname()[0])
 
 
-@needs_rabbitmq
 @pytest.mark.usefixtures("without_docker")
 def test_a_folder_whose_node_is_in_use_is_refused(broker: tuple[LocalRabbitMQ, Path]) -> None:
     _, folder = broker
@@ -270,9 +267,9 @@ def test_a_folder_whose_node_is_in_use_is_refused(broker: tuple[LocalRabbitMQ, P
         rabbitmq(folder).__enter__()
 
 
-@needs_rabbitmq
 @pytest.mark.usefixtures("without_docker")
 def test_a_node_whose_owner_was_killed_is_ended_before_the_next_and_none_stays_behind(tmp_path: Path) -> None:
+    require_installed_rabbitmq()
     owner_killed_once_ready(RABBITMQ_OWNER, tmp_path)
     orphans = node_pids(tmp_path)
     with rabbitmq(tmp_path):
@@ -285,12 +282,12 @@ def test_a_server_that_does_not_start_is_reported_with_its_last_words_and_its_ep
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     server = tmp_path / "rabbitmq-server"
-    server.write_text("#!/bin/sh\ncp epmd.pid seen.pid\necho no room on the disk\nexit 1\n")
+    server.write_text("#!/bin/sh\n/bin/cp epmd.pid seen.pid\necho no room on the disk\nexit 1\n")
     server.chmod(0o755)
     tools = tmp_path / "epmd"
     tools.write_text("#!/bin/sh\nexec /bin/sleep 600\n")
     tools.chmod(0o755)
-    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    monkeypatch.setenv("PATH", "/nonexistent")  # epmd is found beside the server, as in a conda environment
     with pytest.raises(BackendUnavailableError, match="no room on the disk"):
         running_node(tmp_path, server).__enter__()
     epmd = read_pid(tmp_path / "seen.pid")

@@ -1,15 +1,13 @@
 """One service, running as it does in a container, but in this process and without a socket."""
 
 import asyncio
-import os
 import socket
-import subprocess
-import sys
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from importlib import import_module
 from pathlib import Path
+from typing import Any
 
 import httpx2
 import uvicorn
@@ -20,11 +18,11 @@ from shared.config import BridgeConfig, TrustConfig
 from shared.db.migrate import login
 from shared.service.runtime import make_app
 from shared.service.settings import Settings
+from tests.support.cli import run_cli_process
+from tests.support.waiting import eventually
 
 TOKEN = "a token for tests"
 TRUSTS = ("991", "992")
-TIMEOUT = 20.0
-"""Seconds in which a change of state must show."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +32,18 @@ class Running:
     app: FastAPI
     client: httpx2.AsyncClient
     stranger: httpx2.AsyncClient
+
+    async def wait_for_json(self, path: str, accept: Callable[[Any], object]) -> Any:
+        """Poll a route until ``accept`` is true of its body. Health routes have a body with status 503 too."""
+
+        async def fetch_body() -> Any:
+            response = await self.client.get(path)
+            return (response if path.startswith("/health/") else response.raise_for_status()).json()
+
+        return await eventually(fetch_body, accept, ignoring=httpx2.HTTPStatusError)
+
+    async def wait_for_status(self, path: str, status: int) -> httpx2.Response:
+        return await eventually(lambda: self.client.get(path), lambda response: response.status_code == status)
 
 
 @asynccontextmanager
@@ -89,13 +99,8 @@ class Address:
 
     async def run(self, command: str, *options: str) -> str:
         """Run ``esrbridge`` against it as an operator does; return what it printed."""
-        done = await asyncio.create_subprocess_exec(
-            sys.executable, "-m", "esrbridge.cli", *command.split(), self.url, *options,
-            stdout=subprocess.PIPE, env={**os.environ, "ESRBRIDGE_API_TOKEN": TOKEN},
-        )  # fmt: skip
-        output, _ = await done.communicate()
-        assert done.returncode == 0
-        return output.decode()
+        arguments = (*command.split(), self.url, *options)
+        return (await asyncio.to_thread(run_cli_process, *arguments, env={"ESRBRIDGE_API_TOKEN": TOKEN})).stdout
 
 
 @asynccontextmanager

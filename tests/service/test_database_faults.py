@@ -1,7 +1,7 @@
 """Faults of the database that no record can be blamed for: work waits, says for what, and goes on by itself."""
 
 import asyncio
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -25,7 +25,8 @@ from shared.messaging.message import Message
 from tests.integration.db.pgbouncer import pgbouncer
 from tests.service.conftest import Serve
 from tests.service.console.dead_letters.rig import NOON, QUEUE, VPD, record
-from tests.service.test_service_apis import becomes, series
+from tests.service.test_service_apis import series
+from tests.support.waiting import eventually
 
 
 @dataclass(slots=True)
@@ -44,22 +45,14 @@ class People:
         await self.broker.publish([record(line, "Sample") for line in lines])
 
     async def waits_for(self, code: str) -> None:
-        await until(lambda: self.consumer.lanes[0].waiting_for == code)
+        await eventually(lambda: self.consumer.lanes[0].waiting_for == code)
 
     async def is_done(self, number: int) -> None:
         """Everything was stored, and nothing given up."""
-        await until(lambda: self.consumer.handled == number)
+        await eventually(lambda: self.consumer.handled == number)
         assert await self.broker.depth(f"{QUEUE}.dead-letters") == 0
         async with self.admin.connect() as connection:
             assert await connection.scalar(text("SELECT count(*) FROM people.facts")) == number
-
-
-async def until(true: Callable[[], bool]) -> None:
-    async with asyncio.timeout(20):
-        while True:
-            if true():
-                return
-            await asyncio.sleep(0.01)
 
 
 @asynccontextmanager
@@ -147,6 +140,7 @@ async def test_after_a_failover_records_wait_until_a_new_connection_reaches_the_
     await admin.dispose()
 
 
+@pytest.mark.system
 async def test_records_are_stored_through_a_pooler_of_sessions(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
@@ -159,7 +153,7 @@ async def test_records_are_stored_through_a_pooler_of_sessions(
 async def test_a_key_too_long_for_any_index_is_the_fault_of_its_record_alone(people: People) -> None:
     long = "".join(chr(0x4E00 + number % 20_000) for number in range(0, 20_011 * 9, 9))
     await people.broker.publish([record(2, "Sample"), record(3, "Sample", person_id=long), record(4, "Sample")])
-    await until(lambda: people.consumer.handled == 3)
+    await eventually(lambda: people.consumer.handled == 3)
     async with people.broker.subscribe(f"{QUEUE}.dead-letters", prefetch=9) as subscription:
         assert [one.line for one in await subscription.next(9, 0.0)] == [3]
 
@@ -170,14 +164,14 @@ async def test_health_and_metrics_tell_what_a_service_waits_for(serve: Serve, da
     async with serve("people", database=database) as running:
         async with admin.begin() as connection:
             await connection.execute(text("ALTER TABLE people.outbox RENAME TO missing"))
-        answer = await becomes(running.client, "/health/ready", 503)
+        answer = await running.wait_for_status("/health/ready", 503)
         found = series(await running.client.get("/metrics"))
         assert answer.json()["waiting"]["sweep"] == "DATABASE_NOT_MIGRATED"
         name = 'esrbridge_loops_waiting_for{code="DATABASE_NOT_MIGRATED",service="people"}'
         assert found[name] >= 1
         async with admin.begin() as connection:
             await connection.execute(text("ALTER TABLE people.missing RENAME TO outbox"))
-        await becomes(running.client, "/health/ready", 200)
+        await running.wait_for_status("/health/ready", 200)
         assert series(await running.client.get("/metrics"))[name] == 0
     await admin.dispose()
 

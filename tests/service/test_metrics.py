@@ -1,9 +1,7 @@
 """What alerts and dashboards look at is told by real services, and a scrape asks nobody."""
 
-import asyncio
 import json
 import re
-import time
 from collections.abc import Mapping
 from contextlib import AsyncExitStack
 from pathlib import Path
@@ -20,7 +18,8 @@ from shared.db.releases import SERVICES
 from shared.service import measuring
 from tests.integration.faulty_network import Network
 from tests.service.conftest import Serve
-from tests.service.harness import TIMEOUT, TRUSTS, Running
+from tests.service.harness import TRUSTS, Running
+from tests.support.waiting import eventually
 
 MONITORING = Path(__file__).parents[2] / "deploy" / "monitoring"
 
@@ -47,16 +46,9 @@ async def scraped(service: Running) -> Samples:
     return told
 
 
-async def becomes(service: Running, name: str, labels: dict[str, str], value: float) -> Samples:
+async def wait_for_metric(service: Running, name: str, labels: dict[str, str], value: float) -> Samples:
     """Scrape until a metric has this value."""
-    async with asyncio.timeout(TIMEOUT):
-        while True:
-            since = time.monotonic()
-            told = await scraped(service)
-            if (labels, value) in told.get(name, []):
-                return told
-            # The service shares this loop, and a scrape holds the labels of all tests that the process has run.
-            await asyncio.sleep(max(0.02, 2 * (time.monotonic() - since)))
+    return await eventually(lambda: scraped(service), lambda samples: (labels, value) in samples.get(name, []))
 
 
 @pytest.fixture(autouse=True)
@@ -69,7 +61,9 @@ async def test_services_export_every_metric_that_alerts_and_dashboards_look_at(s
         told: dict[str, Any] = {}
         for service in SERVICES:
             running = await stack.enter_async_context(serve(service))
-            samples = await becomes(running, "esrbridge_figures_unread", {"service": service, "kind": "night"}, 0)
+            samples = await wait_for_metric(
+                running, "esrbridge_figures_unread", {"service": service, "kind": "night"}, 0
+            )
             assert [value for _, value in samples["esrbridge_figures_unread"]] == [0, 0, 0, 0]
             assert [labels for labels, _ in samples["esrbridge_outbox_rows"]] == [{"service": service}]
             assert "python_info" in samples
@@ -89,17 +83,17 @@ async def test_while_the_broker_is_away_the_figures_of_the_database_go_on(
     engine = make_engine(as_role(module_database, "ingest", passwords["ingest"]), name="test")
     late = {"vpd": "991", "what": "file-late", "code": ""}
     async with Network(rabbitmq_url) as network, serve("ingest", broker=network.url) as running:
-        await becomes(running, "esrbridge_figures_unread", {"service": "ingest", "kind": "queues"}, 0)
+        await wait_for_metric(running, "esrbridge_figures_unread", {"service": "ingest", "kind": "queues"}, 0)
         await network.cut()
-        await becomes(running, "esrbridge_figures_unread", {"service": "ingest", "kind": "queues"}, 1)
+        await wait_for_metric(running, "esrbridge_figures_unread", {"service": "ingest", "kind": "queues"}, 1)
         async with engine.begin() as connection:
             await connection.execute(text(LATE))
         await engine.dispose()
-        told = await becomes(running, "esrbridge_attention", late, 1)
+        told = await wait_for_metric(running, "esrbridge_attention", late, 1)
         [(_, seconds)] = [one for one in told["esrbridge_attention_seconds"] if one[0] == late]
         assert 3600 <= seconds < 3700
         network.mend()
-        await becomes(running, "esrbridge_figures_unread", {"service": "ingest", "kind": "queues"}, 0)
+        await wait_for_metric(running, "esrbridge_figures_unread", {"service": "ingest", "kind": "queues"}, 0)
 
 
 LATE = "INSERT INTO ingest.alarms VALUES ('991', 'late', '2099-01-01', now() - interval '1 hour')"

@@ -19,7 +19,8 @@ from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import QUEUES
 from tests.integration.faulty_network import Network
 from tests.service.conftest import Serve
-from tests.service.harness import TIMEOUT, TOKEN, Running, bearer
+from tests.service.harness import TOKEN, Running, bearer
+from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 each_service = pytest.mark.parametrize("service", SERVICES)
 
@@ -44,16 +45,6 @@ ROUTES = {
 }
 
 
-async def becomes(client: httpx2.AsyncClient, path: str, status: int) -> httpx2.Response:
-    """Ask until the answer has this status."""
-    async with asyncio.timeout(TIMEOUT):
-        while True:
-            answer = await client.get(path)
-            if answer.status_code == status:
-                return answer
-            await asyncio.sleep(0.02)
-
-
 # --- health -----------------------------------------------------------------------------------------------------
 
 
@@ -74,14 +65,14 @@ async def test_a_service_whose_database_is_away_is_alive_not_ready_and_comes_bac
 ) -> None:
     async with Network(module_database) as network, serve(service, database=network.url) as running:
         await network.cut()
-        answer = await becomes(running.client, "/health/ready", 503)
+        answer = await running.wait_for_status("/health/ready", 503)
         assert answer.json()["waiting"]["database"] == "DATABASE_UNAVAILABLE"
         serving = await running.client.get("/health/serving")
         assert (serving.status_code, serving.json()) == (503, {"waiting": {"database": "DATABASE_UNAVAILABLE"}})
-        await becomes(running.client, "/health/live", 200)
+        await running.wait_for_status("/health/live", 200)
         assert (await running.client.get("/metrics")).status_code == 200
         network.mend()
-        await becomes(running.client, "/health/ready", 200)
+        await running.wait_for_status("/health/ready", 200)
         assert (await running.client.get("/health/serving")).status_code == 200
 
 
@@ -91,13 +82,13 @@ async def test_a_service_whose_broker_is_away_is_alive_serves_is_not_ready_and_c
 ) -> None:
     async with Network(rabbitmq_url) as network, serve(service, broker=network.url) as running:
         await network.cut()
-        answer = await becomes(running.client, "/health/ready", 503)
+        answer = await running.wait_for_status("/health/ready", 503)
         assert set(answer.json()["waiting"].values()) == {"BROKER_UNAVAILABLE"}
         serving = await running.client.get("/health/serving")
         assert (serving.status_code, serving.json()) == (200, {"waiting": {}})
         assert (await running.client.get("/health/live")).status_code == 200
         network.mend()
-        await becomes(running.client, "/health/ready", 200)
+        await running.wait_for_status("/health/ready", 200)
 
 
 async def test_a_service_waits_for_backends_that_come_up_after_it(
@@ -116,7 +107,7 @@ async def test_a_service_waits_for_backends_that_come_up_after_it(
         assert not done
         database.mend()
         broker.mend()
-        assert await asyncio.wait_for(starting, TIMEOUT) == 200
+        assert await asyncio.wait_for(starting, TIMEOUT_SECONDS) == 200
 
 
 # --- metrics ----------------------------------------------------------------------------------------------------
@@ -149,17 +140,13 @@ async def test_metrics_count_what_was_handled_what_was_said_and_what_waits(
     handled = 'esrbridge_messages_handled_total{queue="people.records",service="people"}'
     emitted = 'esrbridge_messages_emitted_total{service="people",type="people.outcomes"}'
     async with serve("people") as running:
-        before = series(await running.client.get("/metrics"))
         sender = RabbitBroker(rabbitmq_url)
         await sender.publish([bad_record(line) for line in (1, 2, 3)])
         await sender.stop()
-        async with asyncio.timeout(TIMEOUT):
-            while True:
-                after = series(await running.client.get("/metrics"))
-                if after.get(handled, 0) >= before.get(handled, 0) + 3:
-                    break
-                await asyncio.sleep(0.02)
-        assert after.get(emitted, 0) > before.get(emitted, 0)
+        scrape = await eventually(
+            lambda: running.client.get("/metrics"), lambda response: series(response).get(handled, 0) >= 3
+        )
+        assert series(scrape)[emitted] > 0
     engine = make_engine(as_role(module_database, "people", passwords["people"]), name="test")
     async with engine.connect() as connection:
         assert await connection.scalar(text("SELECT count(*) FROM people.line_fates WHERE vpd = '990'")) == 1
@@ -183,14 +170,12 @@ def bad_record(line: int) -> Message:
 async def test_a_job_that_fails_because_the_database_is_away_is_counted(serve: Serve, module_database: str) -> None:
     name = 'esrbridge_job_failures_total{job="tick",service="people"}'
     async with Network(module_database) as network, serve("people", database=network.url) as running:
-        before = series(await running.client.get("/metrics")).get(name, 0)
         await network.cut()
-        async with asyncio.timeout(TIMEOUT):
-            while True:
-                found = series(await running.client.get("/metrics"))
-                if found.get(name, 0) > before and found['esrbridge_loop_waiting{loop="tick",service="people"}']:
-                    break
-                await asyncio.sleep(0.02)
+        waiting = 'esrbridge_loop_waiting{loop="tick",service="people"}'
+        await eventually(
+            lambda: running.client.get("/metrics"),
+            lambda response: series(response).get(name) and series(response)[waiting],
+        )
         network.mend()
 
 

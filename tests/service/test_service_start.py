@@ -14,9 +14,10 @@ import pytest
 import structlog
 
 from esrbridge.embedded import as_role
-from esrbridge.local.processes import free_ports, wait_until
+from esrbridge.local.processes import free_ports
 from shared.db.releases import SERVICES
 from shared.service.runtime import serve
+from tests.support.waiting import eventually_sync
 
 Start = Callable[..., str]
 
@@ -125,7 +126,7 @@ def test_a_service_runs_until_it_is_told_to_stop_and_then_ends_in_order(
     arguments, environment = command(settings, secrets)
     with subprocess.Popen(arguments, env=environment, stderr=subprocess.PIPE, text=True) as process:
         try:
-            assert wait_until(lambda: process.poll() is not None or ready(port), 60)
+            eventually_sync(lambda: process.poll() is not None or ready(port))
             headers = {"Authorization": "Bearer a token"}
             summary = httpx2.get(f"http://127.0.0.1:{port}/v1/trusts/991/people/summary", headers=headers)
             assert summary.status_code == 200, summary.text

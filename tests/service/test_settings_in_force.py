@@ -1,6 +1,5 @@
 """Settings that change while services work: taken up by all at one moment, each trust for itself."""
 
-import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AsyncExitStack
 from datetime import date
@@ -17,8 +16,9 @@ from shared.db.engine import make_engine
 from shared.messaging.message import Message
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import EVENTS, RECORDS
-from tests.service.harness import TIMEOUT, Running, bearer, running
+from tests.service.harness import Running, bearer, running
 from tests.service.outbound.bench import somebody
+from tests.support.waiting import eventually
 
 Start = Callable[[str], Any]
 
@@ -59,15 +59,6 @@ async def admin(database: str) -> AsyncIterator[AsyncEngine]:
     await engine.dispose()
 
 
-async def until(look: Callable[[], Any]) -> Any:
-    """Look until there is something to see."""
-    async with asyncio.timeout(TIMEOUT):
-        while True:
-            if seen := await look():
-                return seen
-            await asyncio.sleep(0.02)
-
-
 async def serves(service: Running, vpd: str) -> bool:
     """Whether ``ingest`` takes completions for a trust."""
     answer = await service.client.post(f"/v1/trusts/{vpd}/completions", json={"completions": []})
@@ -84,12 +75,12 @@ async def test_a_trust_is_added_changed_and_taken_away_while_services_work(start
     assert [await serves(one, vpd) for vpd in ("991", "992")] == [True, False]
 
     write(tmp_path, {"vpd": "991"}, {"vpd": "992"})
-    await until(lambda: serves(one, "992"))
-    await until(lambda: serves(other, "992"))
+    await eventually(lambda: serves(one, "992"))
+    await eventually(lambda: serves(other, "992"))
 
     write(tmp_path, {"vpd": "992"})
-    await until(lambda: gone(one))
-    await until(lambda: gone(other))
+    await eventually(lambda: gone(one))
+    await eventually(lambda: gone(other))
 
 
 async def gone(service: Running) -> bool:
@@ -103,7 +94,7 @@ async def test_what_is_wrong_with_one_trust_keeps_that_trust_as_it_was_and_is_to
     service = await start("ingest")
 
     write(tmp_path, {"vpd": "991", "name": "Second", "colour": "red"}, {"vpd": "992"}, {"vpd": "993"})
-    await until(lambda: serves(service, "993"))
+    await eventually(lambda: serves(service, "993"))
     assert await serves(service, "991")
     assert (await waits(service))["settings 991"] == "CONFIGURATION"
     assert 'esrbridge_settings_faults{vpd="991"} 1.0' in (await service.stranger.get("/metrics")).text
@@ -112,7 +103,7 @@ async def test_what_is_wrong_with_one_trust_keeps_that_trust_as_it_was_and_is_to
     assert told == [f"{tmp_path / 'bridge.yaml'}:2: trusts.0.colour: is no setting. Remove it."]
 
     write(tmp_path, {"vpd": "991", "name": "Second"}, {"vpd": "992"}, {"vpd": "993"})
-    await until(lambda: mended(service))
+    await eventually(lambda: mended(service))
     assert "esrbridge_settings_faults{" not in (await service.stranger.get("/metrics")).text
 
 
@@ -141,7 +132,7 @@ async def test_a_trust_is_not_taken_away_by_a_file_that_cannot_be_read(start: St
 
     (folder / "991.yaml").write_text("vpd: [\n")
     (folder / "993.yaml").write_text("vpd: 993\n")
-    await until(lambda: serves(service, "993"))
+    await eventually(lambda: serves(service, "993"))
     assert await serves(service, "991")
     assert (await waits(service))["settings 991.yaml"] == "CONFIGURATION"
 
@@ -160,10 +151,10 @@ async def test_a_changed_profile_is_taken_up_and_a_wrong_one_is_not(
         return said["files"]["ours.yaml"]
 
     (tmp_path / "ours.yaml").write_text("profile: [")
-    await until(lambda: told_of(service, "settings 991"))
+    await eventually(lambda: told_of(service, "settings 991"))
     assert await kept() == PROFILE.read_text()
     (tmp_path / "ours.yaml").write_text(PROFILE.read_text() + "\n# reviewed\n")
-    await until(lambda: mended(service))
+    await eventually(lambda: mended(service))
     assert (await kept()).endswith("# reviewed\n")
 
 
@@ -184,7 +175,7 @@ async def test_a_changed_secret_is_taken_up(start: Start, tmp_path: Path) -> Non
 
     assert await opens("the first token of a robot")
     token.write_text("the second token of a robot")
-    await until(lambda: opens("the second token of a robot"))
+    await eventually(lambda: opens("the second token of a robot"))
     assert not await opens("the first token of a robot")
 
 
@@ -194,7 +185,7 @@ async def test_records_of_a_trust_that_nobody_ever_served_wait_as_dead_letters_a
     write(tmp_path, {"vpd": "991"}, {"vpd": "992"})
     service, door = await start("people"), await start("ingest")
     write(tmp_path, {"vpd": "991"})
-    await until(lambda: left(door, "992"))
+    await eventually(lambda: left(door, "992"))
     broker = RabbitBroker(rabbitmq_url)
     try:
         await broker.publish([record(vpd) for vpd in ("992", "998")])
@@ -207,7 +198,7 @@ async def test_records_of_a_trust_that_nobody_ever_served_wait_as_dead_letters_a
             fates = (await connection.execute(text("SELECT vpd FROM people.line_fates ORDER BY vpd"))).all()
         return len(fates) == 2 and facts
 
-    assert await until(handled) == ["992"]
+    assert await eventually(handled) == ["992"]
     assert (await service.stranger.get("/health/live")).status_code == 200
 
 
@@ -236,7 +227,7 @@ async def test_what_is_heard_of_people_of_a_trust_that_left_goes_by_its_last_set
     write(tmp_path, {"vpd": "991"}, {"vpd": "992", "accounts": {"suspend_after_days": 9}})
     service = await start("outbound")
     write(tmp_path, {"vpd": "991"})
-    await until(lambda: unserved(service, "992"))
+    await eventually(lambda: unserved(service, "992"))
     who = somebody(person_id="9920001", state="leaver", termination_date="2026-03-10")
     event = events.EmployeeTerminated(vpd="992", cause=events.Cause("feed", "some.DAT", 1), person=who)
     broker = RabbitBroker(rabbitmq_url)
@@ -261,7 +252,7 @@ async def test_what_is_heard_of_people_of_a_trust_that_left_goes_by_its_last_set
             query = text("SELECT closes_on FROM outbound.accounts WHERE person_id = :id")
             return await connection.scalar(query, {"id": who.person_id})
 
-    assert await until(closes_on) == date(2026, 3, 20)
+    assert await eventually(closes_on) == date(2026, 3, 20)
 
 
 async def unserved(service: Running, vpd: str) -> bool:

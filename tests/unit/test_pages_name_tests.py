@@ -28,7 +28,7 @@ def test_every_test_that_a_page_names_exists(page: str) -> None:
 @pytest.mark.parametrize("page", PAGES)
 def test_every_file_of_tests_that_a_page_names_exists(page: str) -> None:
     said = (ROOT / "docs" / page).read_text("utf-8")
-    assert [path for path in re.findall(r"`(tests/[\w/]+\.py)`", said) if path not in TESTS] == []
+    assert [path for path in re.findall(r"`(tests/[\w/]+\.py)`", said) if not (ROOT / path).exists()] == []
 
 
 @pytest.mark.parametrize("page", ["operating.md", "dead-letters.md"])

@@ -7,18 +7,17 @@ from typing import Any
 import pytest
 import pytest_asyncio
 
-from esrbridge.embedded import STATE
-from esrbridge.local.postgres import postgres
 from esrbridge.once import log_file
 from tests.e2e import story
 from tests.e2e.trusts import Trust, open_trust
+from tests.support.embedded import keep_database_running
 
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """A one-shot folder whose PostgreSQL runs on between the tests, and whose log is written."""
     folder = tmp_path_factory.mktemp("bad-input")
-    with log_file(folder), postgres(folder / STATE / "postgres", prefer_wheel=True):
+    with log_file(folder), keep_database_running(folder):
         yield folder
 
 

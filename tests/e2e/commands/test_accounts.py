@@ -10,13 +10,13 @@ import pytest
 import yaml
 
 from esrbridge.lms import IN_PROCESS
-from esrbridge.local.postgres import postgres
 from sandbox.lms.operations import EnsureAccount
 from sandbox.lms.site import SandboxLms
 from shared.config import BridgeConfig, TrustConfig
 from tests.e2e import feed, story
 from tests.e2e.commands.test_files import run
 from tests.service.harness import running
+from tests.support.embedded import copied_bridge, keep_database_running
 
 VPD = "999"
 NOW = ("--now", "2026-03-03T18:30")
@@ -31,7 +31,7 @@ def lms(folder: Path) -> SandboxLms:
 
 
 @pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+def prepared_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Ten people hired, of whom one had an account under another name; the next day seven of them have left."""
     folder = tmp_path_factory.mktemp("accounts")
     trust = story.trust(VPD, {"driver": "sandbox", "url": IN_PROCESS + "lms.sqlite"}) | {"accounts": {"link": LINK}}
@@ -44,14 +44,20 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     people = range(STRANGER, STRANGER + 10)
     first = feed.feed(VPD, date(2026, 3, 3), 1, feed.staff(people), full=True)
     story.put(folder, VPD, feed.name(VPD, date(2026, 3, 3), 1, full=True), first)
-    with postgres(folder / "state" / "postgres", prefer_wheel=True):
+    with keep_database_running(folder):
         run("once", folder, *NOW, "--json", code=1)
         gone = {"system_person_type": "EX_EMP", "actual_termination_date": "2026-03-03"}
         leavers = [feed.person(one, **gone) for one in list(people)[1:8]]
         second = feed.feed(VPD, date(2026, 3, 4), 2, leavers)
         story.put(folder, VPD, feed.name(VPD, date(2026, 3, 4), 2), second)
         run("once", folder, *LATER, "--json", code=1)
-        yield folder
+    return folder
+
+
+@pytest.fixture
+def folder(prepared_folder: Path, tmp_path: Path) -> Iterator[Path]:
+    with copied_bridge(prepared_folder, tmp_path / "bridge") as copy:
+        yield copy
 
 
 def told(*arguments: str | Path) -> Any:

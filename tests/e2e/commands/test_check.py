@@ -3,9 +3,9 @@
 import json
 from pathlib import Path
 
-from typer.testing import CliRunner, Result
+from typer.testing import Result
 
-from esrbridge.cli import app
+from tests.support.cli import run_cli
 
 WHOLE = """\
 trusts:
@@ -19,7 +19,7 @@ console:
 
 
 def check(*arguments: str | Path) -> Result:
-    return CliRunner().invoke(app, ["check", *map(str, arguments)])
+    return run_cli("check", *arguments, code=None)
 
 
 def test_a_profile_and_secrets_that_are_not_there_are_faults(tmp_path: Path) -> None:

@@ -1,14 +1,11 @@
-"""The command line as users run it: each run is a process of its own. Runs are shared between tests, to be quick."""
+"""The command line as users run it. Tests share the output of runs, to be quick."""
 
+import contextlib
 import fcntl
 import json
-import os
 import re
 import shutil
-import subprocess
-import sys
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -17,12 +14,14 @@ import pytest
 import typer
 import yaml
 from pydantic import BaseModel
-from typer.testing import CliRunner
+from typer.testing import Result
 
 from esrbridge.cli import app
 from shared.config import BridgeConfig
 from shared.db.releases import SERVICES
 from tests.e2e import story
+from tests.support.cli import run_cli, run_cli_process
+from tests.support.embedded import copied_bridge
 
 VPD = "999"
 DOCS = Path(__file__).parents[3] / "docs" / "cli.md"
@@ -33,26 +32,10 @@ PERSONAL = (
 BAD_DATE = "20260231"
 """What the faulty record of the sample story holds."""
 
-Done = subprocess.CompletedProcess[str]
 
-
-@pytest.fixture(scope="module", autouse=True)
-def compiled_once(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """Let the runs share compiled modules, also where Python is told to write none: they start in half the time."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.delenv("PYTHONDONTWRITEBYTECODE", raising=False)
-        patch.setenv("PYTHONPYCACHEPREFIX", str(tmp_path_factory.mktemp("compiled")))
-        yield
-
-
-def _run(*arguments: str | Path, code: int = 0, reveal: bool = False) -> Done:
+def _run(*arguments: str | Path, code: int = 0, reveal: bool = False) -> Result:
     """Run a command in an environment without settings; nothing personal may be printed."""
-    environment = {key: value for key, value in os.environ.items() if not key.startswith("ESRBRIDGE_")}
-    environment |= {"COLUMNS": "200", "ESRBRIDGE_SECRETS_DIR": "/nonexistent"}
-    command = [sys.executable, "-m", "esrbridge.cli", *map(str, arguments)]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120, env=environment)
-    assert done.returncode == code, done.stderr
-    assert "Traceback" not in done.stderr
+    done = run_cli(*arguments, code=code)
     if not reveal:
         assert [secret for secret in (*PERSONAL, BAD_DATE) if secret in done.stdout + done.stderr] == []
     return done
@@ -88,10 +71,10 @@ class Told:
     folder: Path
     inputs: dict[str, tuple[bytes, int]]
     outputs: dict[str, bytes]
-    first: Done
-    second: Done
-    status: Done
-    text: Done
+    first: Result
+    second: Result
+    status: Result
+    text: Result
 
     @property
     def trust(self) -> dict[str, Any]:
@@ -191,17 +174,18 @@ def test_a_folder_that_another_command_works_on_is_refused(told: Told) -> None:
 class Mended:
     """What the commands on dead letters printed, in the order they were run."""
 
-    listed: Done
-    masked: Done
-    revealed: Done
+    folder: Path
+    listed: Result
+    masked: Result
+    revealed: Result
     ambiguous: str
     unknown: str
-    discarded: Done
+    discarded: Result
     discarded_twice: str
     not_column: str
-    edited: Done
-    replayed: Done
-    once: Done
+    edited: Result
+    replayed: Result
+    once: Result
 
     @property
     def letter(self) -> dict[str, Any]:
@@ -212,14 +196,19 @@ class Mended:
 
 
 @pytest.fixture(scope="module")
-def mended(told: Told) -> Mended:
-    folder = told.folder
+def mended(told: Told, tmp_path_factory: pytest.TempPathFactory) -> Mended:
+    with copied_bridge(told.folder, tmp_path_factory.mktemp("fixed")) as folder:
+        return _fix_dead_letters(folder)
+
+
+def _fix_dead_letters(folder: Path) -> Mended:
     listed = _run("dead", "list", folder, "--json")
     ids = {letter["code"]: letter["id"] for letter in json.loads(listed.stdout)}
     record, row = ids["R103"], ids["L103"]
     short = next(record[:end] for end in range(1, 33) if not row.startswith(record[:end]))
     why = ("--why", "told to")
     return Mended(
+        folder=folder,
         listed=listed,
         masked=_run("dead", "show", folder, short),
         revealed=_run("dead", "show", folder, record, "--reveal", reveal=True),
@@ -276,7 +265,7 @@ def test_once_exits_0_when_every_dead_letter_is_closed(mended: Mended, told: Tol
     accounted = {file["name"]: file["accounted"] for file in trust["files"]}
     assert accounted[story.LAST_CHANGES.format(vpd=VPD)]["applied"] == 5
     assert accounted[story.COMPLETED.format(vpd=VPD)]["dead_lettered"] == 1  # the line was closed, not applied
-    evidence = [name for name in _outputs(told.folder).keys() - told.outputs.keys() if "add_evidence" in name]
+    evidence = [name for name in _outputs(mended.folder).keys() - told.outputs.keys() if "add_evidence" in name]
     assert len(evidence) == 1
 
 
@@ -303,8 +292,8 @@ REFUSALS: dict[str, tuple[tuple[str, ...], str]] = {
 
 
 @pytest.fixture(scope="module")
-def refusals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, str]]:
-    """What each refused command says, two at a time."""
+def refusals(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+    """What each refused command says."""
     folder = tmp_path_factory.mktemp("refusals")
     contents = {
         "bad": "trusts:\n\t- vpd: 'Sampleton'\n",
@@ -317,16 +306,8 @@ def refusals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, str
         (folder / name / "bridge.yaml").write_text(content)
     (folder / "file" / "state").touch()
     (folder / "empty").mkdir()
-    here = Path.cwd()
-
-    def refused(arguments: tuple[str, ...]) -> str:
-        return _refused(*arguments)
-
-    with pytest.MonkeyPatch.context() as patch, ThreadPoolExecutor(2) as pool:
-        patch.setenv("PYTHONPATH", str(here))
-        patch.chdir(folder)
-        said = pool.map(refused, [arguments for arguments, _ in REFUSALS.values()])
-        yield dict(zip(REFUSALS, said, strict=True))
+    with contextlib.chdir(folder):
+        return {case: _refused(*arguments) for case, (arguments, _) in REFUSALS.items()}
 
 
 @pytest.mark.parametrize("case", REFUSALS)
@@ -346,11 +327,8 @@ def test_migrate_without_settings_names_each_that_is_missing() -> None:
 
 
 def test_serve_without_settings_is_refused_with_the_name_of_each() -> None:
-    environment = {key: value for key, value in os.environ.items() if not key.startswith("ESRBRIDGE_")}
-    command = [sys.executable, "-m", "esrbridge.cli", "serve", "people"]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=300, env=environment)
+    done = run_cli_process("serve", "people", code=1)
 
-    assert done.returncode != 0
     (sentence,) = done.stderr.strip().splitlines()
     assert sentence.startswith("CONFIGURATION: settings (ESRBRIDGE_*): ")
     assert [
@@ -362,11 +340,11 @@ def test_serve_without_settings_is_refused_with_the_name_of_each() -> None:
 class Validated:
     """What ``validate`` printed."""
 
-    good: Done
-    faulty: Done
-    text: Done
-    folder: Done
-    other_trust: Done
+    good: Result
+    faulty: Result
+    text: Result
+    folder: Result
+    other_trust: Result
 
 
 @pytest.fixture(scope="module")
@@ -375,15 +353,13 @@ def validated(tmp_path_factory: pytest.TempPathFactory) -> Validated:
     good = story.put(folder, VPD, story.FULL, story.sample(VPD, story.FULL))
     faulty = story.put(folder, VPD, story.LAST_CHANGES, story.last_changes(VPD))
     stray = story.put(folder, VPD, "notes.txt", b"Fern Sampleton\n")
-    with ThreadPoolExecutor(2) as pool:
-        runs = (
-            pool.submit(_run, "validate", good, "--json"),
-            pool.submit(_run, "validate", faulty, "--json", code=1),
-            pool.submit(_run, "validate", faulty, code=1),
-            pool.submit(_run, "validate", stray.parent, "--json", code=1),
-            pool.submit(_run, "validate", good, "--vpd", "998", "--json", code=1),
-        )
-        result = Validated(*(run.result() for run in runs))
+    result = Validated(
+        _run("validate", good, "--json"),
+        _run("validate", faulty, "--json", code=1),
+        _run("validate", faulty, code=1),
+        _run("validate", stray.parent, "--json", code=1),
+        _run("validate", good, "--vpd", "998", "--json", code=1),
+    )
     assert sorted(path.name for path in folder.rglob("*")) == sorted(
         [VPD, "from-esr", good.name, faulty.name, stray.name]
     )
@@ -439,30 +415,21 @@ class Simulated:
 @pytest.fixture(scope="module")
 def simulated(tmp_path_factory: pytest.TempPathFactory) -> Simulated:
     folders = [tmp_path_factory.mktemp(name) for name in ("one", "two", "three")]
-    with ThreadPoolExecutor(2) as pool:
-        list(pool.map(_simulate, folders, ("5", "5", "6")))
+    # One run is another process, with another hash seed.
+    for run, folder, seed in zip((_run, run_cli_process, _run), folders, ("5", "5", "6"), strict=True):
+        run("simulate", folder, "--trusts", "2", "--people", "30", "--days", "2", "--seed", seed)
     files = [{name: content for name, (content, _) in _inputs(folder).items()} for folder in folders]
     for folder, held in zip(folders, files, strict=True):
         held["bridge.yaml"] = (folder / "bridge.yaml").read_bytes()
     faulty = []
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("COLUMNS", "200")
-        for vpd in ("901", "902"):
-            result = CliRunner().invoke(app, ["validate", str(folders[0] / vpd / "from-esr"), "--json"])
-            faulty += json.loads(result.stdout)
-    done = subprocess.run(
-        [sys.executable, "-m", "esrbridge.cli", "once", folders[0], "--now", "2026-03-04T06:00", "--json"],
-        capture_output=True, text=True, check=False, timeout=120,
-    )  # fmt: skip
+    for vpd in ("901", "902"):
+        faulty += json.loads(run_cli("validate", folders[0] / vpd / "from-esr", "--json", code=None).stdout)
+    done = run_cli("once", folders[0], "--now", "2026-03-04T06:00", "--json", code=None)
     assert done.stderr == ""
     report = json.loads(done.stdout)
-    assert report["exit"] == done.returncode
+    assert report["exit"] == done.exit_code
     shutil.rmtree(folders[0] / "state")
     return Simulated((files[0], files[1]), files[2], report, faulty)
-
-
-def _simulate(folder: Path, seed: str) -> Done:
-    return _run("simulate", folder, "--trusts", "2", "--people", "30", "--days", "2", "--seed", seed)
 
 
 def test_simulate_writes_the_same_bytes_for_the_same_seed_and_others_for_another(simulated: Simulated) -> None:
@@ -498,15 +465,14 @@ COMMANDS = dict(_commands(typer.main.get_command(app)))
 
 @pytest.mark.parametrize("path", COMMANDS, ids=" ".join)
 def test_every_command_explains_itself(path: tuple[str, ...]) -> None:
-    result = CliRunner(env={"COLUMNS": "200"}).invoke(app, [*path, "--help"])
+    result = run_cli(*path, "--help")
 
-    assert result.exit_code == 0
     assert "Usage:" in result.output
     assert (COMMANDS[path].help or "").split(".")[0].split("\n")[0][:60] in result.output
 
 
 def test_help_works_as_a_process_and_lists_the_commands() -> None:
-    done = _run("--help")
+    done = run_cli_process("--help")
 
     assert [path[0] for path in COMMANDS if path[0] not in done.stdout] == []
 

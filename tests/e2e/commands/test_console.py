@@ -4,7 +4,6 @@ import os
 import re
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 import httpx2
@@ -12,20 +11,9 @@ import yaml
 
 from esrbridge.local.processes import free_ports
 from tests.e2e import story
+from tests.support.waiting import eventually_sync
 
 SECONDS = 120
-
-
-def until(look):
-    end = time.monotonic() + SECONDS
-    while time.monotonic() < end:
-        try:
-            if found := look():
-                return found
-        except httpx2.TransportError:  # it is just being made anew
-            pass
-        time.sleep(0.1)
-    raise AssertionError("nothing came of it")
 
 
 def test_changed_settings_show_within_seconds_to_whoever_is_signed_in_and_faulty_ones_never(tmp_path: Path) -> None:
@@ -43,16 +31,16 @@ def test_changed_settings_show_within_seconds_to_whoever_is_signed_in_and_faulty
         console = subprocess.Popen(command, stdout=out, stderr=out, env=clean | {"PYTHONUNBUFFERED": "1"})
     try:
         with httpx2.Client(base_url=f"http://127.0.0.1:{port}", follow_redirects=True, timeout=SECONDS) as browser:
-            page = until(lambda: browser.get("/")).text
+            page = eventually_sync(lambda: browser.get("/"), ignoring=httpx2.TransportError).text
             [csrf] = set(re.findall(r'name="csrf" value="([^"]+)"', page))
             [password] = re.findall(r"Password:\s+(\S+)", log.read_text("utf-8"))
             said = {"account": "everything", "password": password, "csrf": csrf}
             browser.post("/sign-in", data=said, headers={"Origin": str(browser.base_url).rstrip("/")})
             assert trust["name"] in browser.get("/").text
             say(name="Otherwise Called")
-            until(lambda: "Otherwise Called" in browser.get("/").text)
+            eventually_sync(lambda: "Otherwise Called" in browser.get("/").text, ignoring=httpx2.TransportError)
             say(name="Never", lms={"driver": "nothing of ours"})
-            until(lambda: "The former settings stay in force" in log.read_text("utf-8"))
+            eventually_sync(lambda: "The former settings stay in force" in log.read_text("utf-8"))
             assert "Otherwise Called" in browser.get("/").text
     finally:
         console.terminate()

@@ -1,13 +1,12 @@
 """The demo: what it prints adds up, and a second run finds everything done."""
 
-import os
 import re
-import subprocess
-import sys
 from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
+
+from tests.support.cli import run_cli
 
 PEOPLE = 150
 
@@ -23,10 +22,8 @@ class Shown:
 
 
 def _demo(folder: Path) -> Shown:
-    command = [sys.executable, "-m", "esrbridge.cli", "demo", str(folder), "--people", str(PEOPLE)]
-    environment = os.environ | {"COLUMNS": "160"}
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120, env=environment)
-    assert (done.returncode, done.stderr) == (0, "")
+    done = run_cli("demo", folder, "--people", PEOPLE)
+    assert done.stderr == ""
     files = {
         str(path.relative_to(folder)): path.read_bytes()
         for part in ("from-esr", "from-lms", "to-esr")
@@ -107,6 +104,5 @@ def test_running_the_demo_again_shows_the_same_figures_and_makes_nothing_new(sho
 
 
 def test_the_demo_runs_with_other_people_too(tmp_path: Path) -> None:
-    command = [sys.executable, "-m", "esrbridge.cli", "demo", str(tmp_path), "--people", "30", "--seed", "2"]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=240)
-    assert done.returncode == 0, done.stdout + done.stderr
+    done = run_cli("demo", tmp_path, "--people", "30", "--seed", "2")
+    assert _rows(done.stdout)["people"] >= 30

@@ -17,12 +17,12 @@ from esrbridge.drill.exercise import DRAWN, KINDS, Draw, Terminal, begin, check,
 from esrbridge.drill.incidents import Verdict
 from esrbridge.drill.letters import Poison
 from esrbridge.drill.stage import NOW, Place
-from esrbridge.embedded import STATE, Bridge
-from esrbridge.local.postgres import postgres
+from esrbridge.embedded import Bridge
 from esrbridge.once import clock_at, with_bridge
 from services.console import store
 from services.console.dead_letters.actions import Operator
 from shared.errors import ConfigurationError
+from tests.support.embedded import keep_database_running
 
 RUNBOOK = Path(__file__).parents[3] / "docs" / "operating.md"
 EVERY = tuple(kind.kind for kind in KINDS)
@@ -47,11 +47,11 @@ def told(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Told]:
     begin(folder, Draw(7, EVERY))
     copy = folder.with_name("copy")
     subprocess.run(["cp", "-a", folder, copy], check=True)  # with the owner of the files of PostgreSQL
-    with postgres(folder / STATE / "postgres", prefer_wheel=True):
+    with keep_database_running(folder):
         before = _verdicts(folder)
         typed = solve(folder)
         after = _verdicts(folder)
-    with postgres(copy / STATE / "postgres", prefer_wheel=True):
+    with keep_database_running(copy):
         edited = _edit_away(copy)
         _cheat(copy)
         yield Told(before, typed, after, _verdicts(copy), edited)

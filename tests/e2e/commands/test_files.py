@@ -1,9 +1,6 @@
 """``esrbridge files`` as users run it on a one-shot folder, and against a running service."""
 
 import json
-import os
-import subprocess
-import sys
 from collections.abc import Iterator
 from datetime import date
 from pathlib import Path
@@ -12,8 +9,9 @@ from typing import Any
 import pytest
 import yaml
 
-from esrbridge.local.postgres import postgres
 from tests.e2e import feed, story
+from tests.support.cli import run_cli
+from tests.support.embedded import copied_bridge, keep_database_running
 
 VPD = "999"
 NOW = ("--now", "2026-03-05T18:30")
@@ -21,26 +19,27 @@ HELD = feed.name(VPD, date(2026, 3, 5), 4)
 
 
 def run(*arguments: str | Path, code: int = 0, token: str = "") -> str:
-    environment = {key: value for key, value in os.environ.items() if not key.startswith("ESRBRIDGE_")}
-    environment |= {"ESRBRIDGE_API_TOKEN": token}
-    command = [sys.executable, "-m", "esrbridge.cli", *map(str, arguments)]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120, env=environment)
-    assert done.returncode == code, done.stderr
-    assert "Traceback" not in done.stderr
+    done = run_cli(*arguments, code=code, env={"ESRBRIDGE_API_TOKEN": token})
     return done.stdout if code < 2 else done.stderr
 
 
 @pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+def prepared_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A folder in which a full file was applied and one changes file waits for those before it."""
     folder = tmp_path_factory.mktemp("files")
     config = {"trusts": [story.trust(VPD, {"driver": "files"})]}
     (folder / "bridge.yaml").write_text(yaml.safe_dump(config), "utf-8")
     story.put(folder, VPD, story.FULL, story.sample(VPD, story.FULL))
     story.put(folder, VPD, HELD, feed.feed(VPD, date(2026, 3, 5), 4, feed.staff([7001, 7002])))
-    with postgres(folder / "state" / "postgres", prefer_wheel=True):
+    with keep_database_running(folder):
         run("once", folder, *NOW, "--json", code=1)
-        yield folder
+    return folder
+
+
+@pytest.fixture
+def folder(prepared_folder: Path, tmp_path: Path) -> Iterator[Path]:
+    with copied_bridge(prepared_folder, tmp_path / "bridge") as copy:
+        yield copy
 
 
 def told(*arguments: str | Path) -> Any:

@@ -7,18 +7,18 @@ from typing import Any
 
 import pytest
 import yaml
-from typer.testing import CliRunner, Result
+from typer.testing import Result
 
-from esrbridge.cli import app
-from esrbridge.local.postgres import postgres
 from tests.e2e import story
+from tests.support.cli import run_cli
+from tests.support.embedded import copied_bridge, keep_database_running
 
 VPD = "999"
 EVENING = "2026-03-03T18:30"
 
 
 def run(*arguments: str | Path) -> Result:
-    return CliRunner(env={"COLUMNS": "200"}).invoke(app, [*map(str, arguments)])
+    return run_cli(*arguments, code=None)
 
 
 def told(*arguments: str | Path, code: int = 0) -> Any:
@@ -28,16 +28,22 @@ def told(*arguments: str | Path, code: int = 0) -> Any:
 
 
 @pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+def prepared_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A folder that was worked on in the evening of a day, after its cut-off."""
     folder = tmp_path_factory.mktemp("nights")
     section = story.trust(VPD, {"driver": "files"}) | {"completions": {"cut_off": "18:00"}}
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [section]}), "utf-8")
     for name, content in story.files(VPD)[:3]:
         story.put(folder, VPD, name, content)
-    with postgres(folder / "state" / "postgres", prefer_wheel=True):
+    with keep_database_running(folder):
         assert run("once", folder, "--now", EVENING, "--json").exit_code in (0, 1)
-        yield folder
+    return folder
+
+
+@pytest.fixture
+def folder(prepared_folder: Path, tmp_path: Path) -> Iterator[Path]:
+    with copied_bridge(prepared_folder, tmp_path / "bridge") as copy:
+        yield copy
 
 
 def test_the_steps_of_a_day_are_listed_with_what_they_counted(folder: Path) -> None:

@@ -9,8 +9,8 @@ from pathlib import Path
 from threading import Thread
 
 from esrbridge.local import LocalRabbitMQ
-from esrbridge.local.rabbitmq import find_server, need_server
 from esrbridge.local.rabbitmq_node import PrivateNode, running_node
+from tests.support.brokers import require_installed_rabbitmq
 
 
 @dataclass
@@ -42,9 +42,7 @@ class BrokerCluster:
 @contextmanager
 def broker_cluster(folder: Path) -> Iterator[BrokerCluster]:
     """Start three nodes that are one broker."""
-    need_server(folder)
-    server = find_server()
-    assert server is not None
+    server = require_installed_rabbitmq()
     with ExitStack() as stack:
         first = stack.enter_context(running_node(folder / "one", server))
         nodes = [first]

@@ -22,6 +22,7 @@ from shared.messaging.message import Message, derived_id
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import OUTCOMES, RECORDS
 from tests.e2e.stack import free_ports
+from tests.support.waiting import eventually
 
 QUEUE = "people.records"
 BATCH = 500
@@ -165,13 +166,11 @@ async def owner(url: str, vpd: str) -> AsyncIterator[Owner]:
         await broker.stop()
 
 
-async def until(what: str, seconds: float, ingest: IngestAlone, *statuses: str) -> Mapping[str, object]:
+async def wait_for_status(what: str, seconds: float, ingest: IngestAlone, *statuses: str) -> Mapping[str, object]:
     """Wait until the file has one of these statuses, and return it."""
-    loop = asyncio.get_running_loop()
-    end = loop.time() + seconds
-    while loop.time() < end:
-        row = await ingest.file()
-        if row is not None and row["status"] in statuses:
-            return row
-        await asyncio.sleep(0.1)
-    raise AssertionError(f"not within {seconds} s: {what}; {await ingest.file()}\n{ingest.log()}")
+    return await eventually(
+        ingest.file,
+        lambda row: row is not None and row["status"] in statuses,
+        timeout_seconds=seconds,
+        explain=lambda: f"{what}\n{ingest.log()}",
+    )

@@ -13,14 +13,13 @@ from pathlib import Path
 
 import pytest
 
-from esrbridge.local import rabbitmq
 from services.ingest.splitting.files import STEP, TURN
 from services.ingest.splitting.pipeline import AHEAD
 from shared.accounting import Fate
 from shared.messaging.message import derived_id
 from shared.messaging.rabbitmq import RabbitBroker
 from tests.e2e.scale.files import full_name, location, put_full
-from tests.e2e.scale.ingest_alone import QUEUE, IngestAlone, owner, until
+from tests.e2e.scale.ingest_alone import QUEUE, IngestAlone, owner, wait_for_status
 
 VPD = "999"
 NUMBER = 20260302_00000001
@@ -36,10 +35,9 @@ UNKNOWN = {1, 777, 20_000, RECORDS}
 
 
 @pytest.fixture
-def broker_url(tmp_path: Path) -> Iterator[str]:
-    """A node of its own: these are the real queues, which other tests fill and empty too."""
-    with rabbitmq(tmp_path / "broker") as server:
-        yield server.url
+def broker_url(fresh_vhosts) -> str:
+    """A virtual host per test, because each counts the messages in the real queues."""
+    return next(fresh_vhosts)
 
 
 def records() -> Iterator[bytes]:
@@ -67,7 +65,7 @@ async def test_a_split_that_is_killed_at_any_moment_loses_nothing_and_counts_not
                 assert (await ingest.file() or {}).get("status") == "splitting", "the file is too short for these kills"
                 await asyncio.to_thread(ingest.kill)
             ingest.start()
-            row = await until("the file complete", SECONDS, ingest, "complete")
+            row = await wait_for_status("the file complete", SECONDS, ingest, "complete")
         finally:
             await asyncio.to_thread(ingest.stop)
         letters = await _letters(broker_url)

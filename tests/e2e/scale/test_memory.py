@@ -6,15 +6,14 @@ Continuous integration takes a file of 60 MB; ``make big-file`` takes one of a g
 import asyncio
 import json
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 
 import pytest
 
-from esrbridge.local import rabbitmq
 from shared.accounting import Fate
 from tests.e2e.scale.files import full_name, header, put_full, wide_location
-from tests.e2e.scale.ingest_alone import IngestAlone, owner, until
+from tests.e2e.scale.ingest_alone import IngestAlone, owner, wait_for_status
 
 VPD = "999"
 MEGABYTES = int(os.environ.get("ESRBRIDGE_TEST_MEGABYTES", "60"))
@@ -27,10 +26,9 @@ LONG_LINE = 100 * 1024 * 1024
 
 
 @pytest.fixture
-def broker_url(tmp_path: Path) -> Iterator[str]:
-    """A node of its own: these are the real queues, which other tests fill and empty too."""
-    with rabbitmq(tmp_path / "broker") as server:
-        yield server.url
+def broker_url(fresh_vhosts) -> str:
+    """A virtual host per test, because each counts the messages in the real queues."""
+    return next(fresh_vhosts)
 
 
 async def test_the_process_that_splits_a_very_large_file_stays_under_150_mib(
@@ -43,7 +41,7 @@ async def test_the_process_that_splits_a_very_large_file_stays_under_150_mib(
     async with owner(broker_url, VPD) as working:
         try:
             ingest.start()
-            row = await until("the large file complete", SECONDS, ingest, "complete")
+            row = await wait_for_status("the large file complete", SECONDS, ingest, "complete")
             peak = ingest.peak_bytes()
         finally:
             await asyncio.to_thread(ingest.stop)
@@ -59,7 +57,7 @@ async def test_the_process_that_gives_up_every_record_of_a_large_file_stays_unde
     ingest = IngestAlone(tmp_path, database, passwords["ingest"], broker_url, VPD)
     try:
         ingest.start()
-        row = await until("the large file complete", SECONDS, ingest, "complete")
+        row = await wait_for_status("the large file complete", SECONDS, ingest, "complete")
         peak = ingest.peak_bytes()
     finally:
         await asyncio.to_thread(ingest.stop)
@@ -80,7 +78,7 @@ async def test_the_process_that_finds_a_line_of_100_mb_stays_under_150_mib_and_q
     ingest = IngestAlone(tmp_path, database, passwords["ingest"], broker_url, VPD)
     try:
         ingest.start()
-        row = await until("the file quarantined", SECONDS, ingest, "quarantined")
+        row = await wait_for_status("the file quarantined", SECONDS, ingest, "quarantined")
         peak = ingest.peak_bytes()
     finally:
         await asyncio.to_thread(ingest.stop)

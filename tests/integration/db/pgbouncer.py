@@ -2,22 +2,20 @@
 
 import shutil
 import signal
-import socket
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-import pytest
 from cryptography import x509
 from sqlalchemy.engine import make_url
 
-from esrbridge.local.processes import free_ports, wait_until
+from esrbridge.local.processes import free_ports
 from esrbridge.local.wheel import let_through, server_account
 from tests.integration.transport.servers import make_authority
-
-_PATH = "/usr/sbin:/usr/local/sbin:/usr/bin:/bin"
+from tests.support.prerequisites import require_program
+from tests.support.waiting import wait_for_port
 
 _CONFIG = """
 [databases]
@@ -39,9 +37,7 @@ client_tls_cert_file = {folder}/server.pem
 @contextmanager
 def pgbouncer(folder: Path, url: str, *, mode: str = "session", pool: int = 20, tls: str = "allow") -> Iterator[str]:
     """Serve the database of ``url`` to its user; yield the address. ``folder``/authority.pem vouches for localhost."""
-    program = shutil.which("pgbouncer", path=_PATH)
-    if program is None:
-        pytest.fail("PgBouncer is not installed: see deploy/local/need-server")
+    program = require_program("pgbouncer", "pgbouncer")
     behind = make_url(url)
     (listen,) = free_ports(1)
     folder.mkdir(parents=True, exist_ok=True)
@@ -68,7 +64,7 @@ def pgbouncer(folder: Path, url: str, *, mode: str = "session", pool: int = 20, 
     with (folder / "log").open("wb") as log:
         process = subprocess.Popen([program, config], stdout=log, stderr=log, **_as_account(account), cwd="/")
     try:
-        assert wait_until(lambda: _answers(listen), 20), (folder / "log").read_text()
+        wait_for_port(listen, explain=(folder / "log").read_text)
         yield behind.set(host="localhost", port=listen).render_as_string(hide_password=False)
     finally:
         process.send_signal(signal.SIGTERM)
@@ -77,9 +73,3 @@ def pgbouncer(folder: Path, url: str, *, mode: str = "session", pool: int = 20, 
 
 def _as_account(account: str | None) -> dict[str, Any]:
     return {} if account is None else {"user": account, "group": account, "extra_groups": []}
-
-
-def _answers(port: int) -> bool:
-    with socket.socket() as probe:
-        probe.settimeout(1)
-        return probe.connect_ex(("127.0.0.1", port)) == 0

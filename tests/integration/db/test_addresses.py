@@ -23,9 +23,9 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def secured(folder: Path, module_database: str, passwords: Mapping[str, str]) -> Iterator[str]:
+def secured(folder: Path, shared_database: str, passwords: Mapping[str, str]) -> Iterator[str]:
     """Address of a server that speaks TLS only."""
-    with pgbouncer(folder, as_role(module_database, "people", passwords["people"]), tls="require") as url:
+    with pgbouncer(folder, as_role(shared_database, "people", passwords["people"]), tls="require") as url:
         yield url
 
 
@@ -42,9 +42,9 @@ async def settings(url: str) -> tuple[str, ...]:
 OURS = ("off", "force_custom_plan", "UTC", "test")
 
 
-async def test_a_session_has_our_settings_with_a_pooler_and_without(secured: str, module_database: str) -> None:
+async def test_a_session_has_our_settings_with_a_pooler_and_without(secured: str, shared_database: str) -> None:
     assert await settings(f"{secured}?sslmode=require") == OURS
-    assert await settings(module_database) == OURS
+    assert await settings(shared_database) == OURS
 
 
 @pytest.mark.parametrize(
@@ -80,8 +80,8 @@ async def test_a_server_of_another_name_is_not_trusted(secured: str, folder: Pat
         await settings(f"{elsewhere}?sslmode=verify-full&sslrootcert={authority}")
 
 
-async def test_of_several_hosts_the_one_that_takes_changes_is_found(module_database: str) -> None:
-    found = make_url(module_database)
+async def test_of_several_hosts_the_one_that_takes_changes_is_found(shared_database: str) -> None:
+    found = make_url(shared_database)
     (nobody,) = free_ports(1)
     hosts = f"{found.host}:{nobody},{found.host}:{found.port}"
     url = f"postgresql://{found.username}:{found.password}@{hosts}/{found.database}?target_session_attrs=read-write"

@@ -1,17 +1,17 @@
 """A trust that has left is forgotten in every table, and no other trust is."""
 
-import os
-import subprocess
-import sys
+import asyncio
 from collections.abc import AsyncIterator
 
 import pytest
 from sqlalchemy import func, insert, select, text
 from sqlalchemy.ext.asyncio import AsyncEngine
+from typer.testing import Result
 
 from shared.db.engine import make_engine
 from shared.db.releases import SERVICES
 from tests.integration.db.test_migrations import ADDED_TO_ONLY, TABLES, row
+from tests.support.cli import run_cli
 
 LEFT, STAYS = "991", "992"
 
@@ -45,11 +45,9 @@ async def rows(admin: AsyncEngine, vpd: str) -> int:
     return sum(counts)
 
 
-def forget(database: str, *options: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        [sys.executable, "-m", "esrbridge.cli", "forget", LEFT, *options],
-        env=os.environ | {"ESRBRIDGE_ADMIN_DATABASE_URL": database}, capture_output=True, text=True, check=False,
-    )  # fmt: skip
+async def forget(database: str, *options: str) -> Result:
+    env = {"ESRBRIDGE_ADMIN_DATABASE_URL": database}
+    return await asyncio.to_thread(run_cli, "forget", LEFT, *options, code=None, env=env)
 
 
 async def test_all_rows_of_a_trust_that_has_left_are_removed_and_none_of_another(
@@ -58,11 +56,11 @@ async def test_all_rows_of_a_trust_that_has_left_are_removed_and_none_of_another
     await said_last(admin, LEFT, "{}")
     await said_last(admin, LEFT, None)
 
-    counted = forget(database)
-    assert (counted.returncode, await rows(admin, LEFT)) == (0, len(TABLES))
-    removed = forget(database, "--yes")
+    counted = await forget(database)
+    assert (counted.exit_code, await rows(admin, LEFT)) == (0, len(TABLES))
+    removed = await forget(database, "--yes")
 
-    assert removed.returncode == 0, removed.stderr
+    assert removed.exit_code == 0, removed.stderr
     assert [line.split()[0] for line in removed.stdout.splitlines()[:-1]] == list(SERVICES)
     assert (await rows(admin, LEFT), await rows(admin, STAYS)) == (0, len(TABLES))
 
@@ -70,14 +68,14 @@ async def test_all_rows_of_a_trust_that_has_left_are_removed_and_none_of_another
 async def test_a_trust_that_is_served_is_not_forgotten(admin: AsyncEngine, database: str) -> None:
     await said_last(admin, LEFT, "{}")
 
-    refused = forget(database, "--yes")
+    refused = await forget(database, "--yes")
 
-    assert (refused.returncode, await rows(admin, LEFT)) == (2, len(TABLES))
+    assert (refused.exit_code, await rows(admin, LEFT)) == (2, len(TABLES))
     assert "still served" in refused.stderr
 
 
 async def test_an_audit_lets_nobody_change_it_afterwards(admin: AsyncEngine, database: str) -> None:
-    assert forget(database, "--yes").returncode == 0
+    assert (await forget(database, "--yes")).exit_code == 0
     for table in ADDED_TO_ONLY:
         with pytest.raises(Exception, match=r"what was written down is not changed|is added to only"):
             async with admin.begin() as connection:

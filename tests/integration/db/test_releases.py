@@ -73,6 +73,7 @@ async def test_what_a_release_stored_becomes_the_newest_tables_and_keeps_its_row
 
 
 @each_release
+@pytest.mark.usefixtures("without_template")
 async def test_the_next_night_goes_on_from_what_a_release_stored(release: str, tmp_path: Path) -> None:
     write_config(
         tmp_path, [trust_section("999", "Example") | {"lms": {"driver": "sandbox", "url": IN_PROCESS + LMS_STATE}}]

@@ -3,12 +3,12 @@
 import asyncio
 from collections.abc import Sequence
 
-import aio_pika
 import pytest
 
 from shared.messaging.broker import Broker, Subscription
 from shared.messaging.message import Message
 from shared.messaging.topology import DEAD, EVENTS, Binding, Queue, Topology
+from tests.support.waiting import eventually
 
 LENGTH = 2_500
 SOON = 10.0
@@ -57,14 +57,6 @@ async def drain(broker: Broker, queue: str, count: int) -> list[Message]:
     return taken
 
 
-async def empty(url: str, *queues: str) -> None:
-    """Throw away what other tests left in queues that they share."""
-    async with await aio_pika.connect(url) as connection:
-        channel = await connection.channel()
-        for queue in queues:
-            await (await channel.get_queue(queue)).purge()
-
-
 async def assert_silent(subscription: Subscription) -> None:
     with pytest.raises(TimeoutError):
         async with asyncio.timeout(QUIET):
@@ -73,8 +65,4 @@ async def assert_silent(subscription: Subscription) -> None:
 
 async def depth_becomes(broker: Broker, queue: str, wanted: int) -> None:
     """Wait for a count; a broker may tell of it a moment after the acknowledgement."""
-    async with asyncio.timeout(SOON):
-        while True:
-            if await broker.depth(queue) == wanted:
-                return
-            await asyncio.sleep(0.01)
+    await eventually(lambda: broker.depth(queue), lambda depth: depth == wanted)

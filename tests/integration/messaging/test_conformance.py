@@ -27,6 +27,7 @@ from tests.integration.messaging.queues import (
     take,
     topology,
 )
+from tests.support.waiting import retry_while
 
 SHORT = 5
 
@@ -367,13 +368,7 @@ async def test_a_full_queue_refuses_loses_nothing_and_takes_again_when_it_was_dr
     taken = await drain(broker, queue, len(confirmed))
     assert confirmed <= set(ids(taken))
     later = short_bench.message(number=1_000_000).to("", queue)
-    async with asyncio.timeout(SOON):
-        while True:
-            try:
-                await broker.publish([later])
-                break
-            except BrokerRefusedError:
-                await asyncio.sleep(0.05)
+    await retry_while(BrokerRefusedError, lambda: broker.publish([later]))
     await depth_becomes(broker, queue, 1)
 
 

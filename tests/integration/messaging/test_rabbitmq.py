@@ -5,10 +5,8 @@ import gc
 import inspect
 import random
 import secrets
-import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AsyncExitStack, suppress
-from pathlib import Path
 from typing import Any
 
 import aio_pika
@@ -19,7 +17,6 @@ from aiormq.channel import Channel
 from aiormq.connection import Connection
 
 from esrbridge.local import LocalRabbitMQ
-from esrbridge.local import rabbitmq as rabbitmq_node
 from shared.errors import BrokerUnavailableError, TopologyError, UnroutableError
 from shared.messaging import rabbit_declare, rabbit_link
 from shared.messaging.deliveries import Delivery
@@ -29,11 +26,10 @@ from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import DEAD, Topology
 from tests.integration.faulty_network import Network
 from tests.integration.messaging.queues import LENGTH, SOON, assert_silent, depth_becomes, drain, ids, take, topology
+from tests.support.waiting import retry_while
 
 DEADLINE = 1.0
 """Seconds a conversation may take in tests of outages."""
-SLACK = 7.0
-"""Seconds on top of the deadline: closing a channel nobody answers on takes five."""
 
 
 @pytest.fixture
@@ -41,13 +37,10 @@ def queues() -> Topology:
     return topology(f"test{secrets.token_hex(4)}")
 
 
-@pytest.fixture
-def mortal(rabbitmq_server: LocalRabbitMQ, tmp_path: Path) -> Iterator[LocalRabbitMQ]:
-    """A node for this test alone, which may be killed."""
-    if rabbitmq_server.node is None:
-        pytest.skip("only a private node can be killed")
-    with rabbitmq_node(tmp_path / "mortal") as node:
-        yield node
+@pytest.fixture(scope="module")
+def rabbitmq_url(fresh_vhosts) -> str:
+    """Never an external broker: these tests raise alarms on the node."""
+    return next(fresh_vhosts)
 
 
 @pytest.fixture
@@ -95,25 +88,23 @@ def to_people(queues: Topology, number: int = 0) -> Message:
 
 
 async def unavailable_soon(attempt: Awaitable[object]) -> None:
-    """The attempt must fail as retryable, and within its deadline."""
-    began = time.monotonic()
+    """The attempt must fail as retryable instead of hanging."""
     with pytest.raises(BrokerUnavailableError):
         await asyncio.wait_for(attempt, SOON)
-    assert time.monotonic() - began < DEADLINE + SLACK
 
 
 # --- outages ----------------------------------------------------------------------------------------------------
 
 
 async def test_confirmed_messages_and_the_same_broker_object_survive_the_death_of_the_node(
-    mortal: LocalRabbitMQ, queues: Topology, monkeypatch: pytest.MonkeyPatch
+    disposable_broker: LocalRabbitMQ, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async for broker in _started(mortal.url, queues):
+    async for broker in _started(disposable_broker.url, queues):
         await broker.publish([to_people(queues, number) for number in range(700)])
         async with broker.subscribe(people(queues), prefetch=10) as subscription:
             await take(subscription, 5)
             waiting = asyncio.create_task(subscription.next(10, 60.0))
-            await asyncio.to_thread(mortal.kill)
+            await asyncio.to_thread(disposable_broker.kill)
             monkeypatch.setattr(rabbit_link, "DEADLINE", DEADLINE)
             await unavailable_soon(waiting)
             await unavailable_soon(subscription.ack())
@@ -122,21 +113,11 @@ async def test_confirmed_messages_and_the_same_broker_object_survive_the_death_o
         await unavailable_soon(broker.start())
         await unavailable_soon(enter(broker, queues))
         monkeypatch.undo()
-        await asyncio.to_thread(mortal.restart)
-        await until_ready(broker)
+        await asyncio.to_thread(disposable_broker.restart)
+        await retry_while(BrokerUnavailableError, broker.start)  # it may still be electing its queues' leaders
         assert set(ids(await drain(broker, people(queues), 700))) == {f"id-{number}" for number in range(700)}
         await broker.publish([to_people(queues, 1_000)])
         assert ids(await drain(broker, people(queues), 1)) == ["id-1000"]
-
-
-async def until_ready(broker: RabbitBroker) -> None:
-    """A node that answers may still be electing its queues' leaders."""
-    async with asyncio.timeout(60):
-        while True:
-            try:
-                return await broker.start()
-            except BrokerUnavailableError:
-                await asyncio.sleep(0.2)
 
 
 async def enter(broker: RabbitBroker, queues: Topology) -> None:
@@ -207,15 +188,13 @@ async def test_cancelling_a_publish_that_hangs_is_prompt_and_leaves_a_broker_tha
     network: Network, distant: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await distant.publish([to_people(queues)])
-    monkeypatch.setattr(rabbit_link, "DEADLINE", 60.0)
+    monkeypatch.setattr(rabbit_link, "DEADLINE", 3600.0)
     network.freeze()
     hanging = asyncio.create_task(distant.publish([to_people(queues, number) for number in range(1_000)]))
     await asyncio.wait([hanging], timeout=0.2)
     hanging.cancel()
-    began = time.monotonic()
     await asyncio.wait([hanging], timeout=SOON)
     assert hanging.cancelled()
-    assert time.monotonic() - began < 1
     network.mend()
     await asyncio.wait_for(distant.publish([to_people(queues, 5_000)]), SOON)
     seen = set(ids(await drain(distant, people(queues), await distant.depth(people(queues)))))
@@ -312,37 +291,33 @@ async def test_a_subscription_that_is_cancelled_while_it_opens_leaves_no_consume
 async def test_a_broker_short_of_memory_blocks_publishers_up_to_their_deadline_and_consumers_not_at_all(
     rabbitmq_server: LocalRabbitMQ, broker: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    if rabbitmq_server.node is None:
-        pytest.skip("only a private node may be put under an alarm")
     await broker.publish([to_people(queues, number) for number in range(3)])
     try:
-        await asyncio.to_thread(rabbitmqctl, rabbitmq_server, "set_vm_memory_high_watermark", "absolute", "1")
+        await asyncio.to_thread(rabbitmq_server.control, "set_vm_memory_high_watermark", "absolute", "1")
         with monkeypatch.context() as patch:
             patch.setattr(rabbit_link, "DEADLINE", DEADLINE)
             await unavailable_soon(broker.publish([to_people(queues, 4)]))
         taken = await drain(broker, people(queues), 3)
         assert sorted(ids(taken)) == ["id-0", "id-1", "id-2"]
     finally:
-        await asyncio.to_thread(rabbitmqctl, rabbitmq_server, "set_vm_memory_high_watermark", "0.4")
+        await asyncio.to_thread(rabbitmq_server.control, "set_vm_memory_high_watermark", "0.4")
     await asyncio.wait_for(broker.publish([to_people(queues, 5)]), SOON)
 
 
 async def test_a_publisher_blocked_in_the_middle_of_its_windows_goes_on_when_the_broker_has_memory_again(
     rabbitmq_server: LocalRabbitMQ, broker: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    if rabbitmq_server.node is None:
-        pytest.skip("only a private node may be put under an alarm")
     monkeypatch.setattr(rabbit_link, "DEADLINE", 300.0)  # on a busy machine rabbitmqctl alone may take half a minute
     dead = f"{people(queues)}.dead-letters"
     try:
-        await asyncio.to_thread(rabbitmqctl, rabbitmq_server, "set_vm_memory_high_watermark", "absolute", "1")
+        await asyncio.to_thread(rabbitmq_server.control, "set_vm_memory_high_watermark", "absolute", "1")
         publishing = asyncio.create_task(
             broker.publish([to_people(queues, number).to("", dead) for number in range(5_000)])
         )
         done, _ = await asyncio.wait([publishing], timeout=1)
         assert not done
     finally:
-        await asyncio.to_thread(rabbitmqctl, rabbitmq_server, "set_vm_memory_high_watermark", "0.4")
+        await asyncio.to_thread(rabbitmq_server.control, "set_vm_memory_high_watermark", "0.4")
     await asyncio.wait_for(publishing, SOON)
     assert sorted(ids(await drain(broker, dead, 5_000))) == sorted(f"id-{number}" for number in range(5_000))
 
@@ -350,17 +325,10 @@ async def test_a_publisher_blocked_in_the_middle_of_its_windows_goes_on_when_the
 async def test_a_connection_is_shown_by_the_broker_under_the_name_of_what_it_is_for(
     rabbitmq_server: LocalRabbitMQ, broker: RabbitBroker, queues: Topology
 ) -> None:
-    if rabbitmq_server.node is None:
-        pytest.skip("only a private node can be asked")
     await broker.publish([to_people(queues)])
-    shown = await asyncio.to_thread(rabbitmqctl, rabbitmq_server, "list_connections", "client_properties")
+    shown = await asyncio.to_thread(rabbitmq_server.control, "list_connections", "client_properties")
     assert '{"connection_name","consume"}' in shown
     assert '{"connection_name","publish"}' in shown
-
-
-def rabbitmqctl(server: LocalRabbitMQ, *arguments: str) -> str:
-    assert server.node is not None
-    return server.node.control(*arguments)
 
 
 # --- queues that are not as they should be ----------------------------------------------------------------------

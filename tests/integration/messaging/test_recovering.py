@@ -5,21 +5,19 @@ import secrets
 import time
 from collections.abc import AsyncIterator, Sequence
 from contextlib import suppress
-from pathlib import Path
 
 import aio_pika
 import pytest
 from aio_pika.exceptions import ChannelNotFoundEntity
 
 from esrbridge.local import LocalRabbitMQ
-from esrbridge.local import rabbitmq as rabbitmq_node
 from shared.errors import BrokerUnavailableError, MessageTooLargeError
 from shared.messaging import rabbit_declare, rabbit_former, rabbit_link
 from shared.messaging.message import Message
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import DEAD, Topology
 from tests.integration.messaging.queues import SOON, drain, ids, topology
-from tests.integration.messaging.test_rabbitmq import rabbitmqctl
+from tests.support.waiting import retry_while
 
 
 @pytest.fixture
@@ -204,36 +202,21 @@ async def test_who_consumed_over_a_lost_connection_does_not_wait_for_the_broker_
 
 
 async def test_a_broker_that_comes_back_empty_gets_its_queues_again_from_whoever_speaks_first(
-    rabbitmq_server: LocalRabbitMQ, tmp_path: Path, queues: Topology
+    disposable_broker: LocalRabbitMQ, queues: Topology
 ) -> None:
-    if rabbitmq_server.node is None:
-        pytest.skip("only a private node can be emptied")
     queue = queues.queues[0].name
-    with rabbitmq_node(tmp_path / "forgetful") as node:
-        speaker, listener = RabbitBroker(node.url, queues), RabbitBroker(node.url, queues)
-        await speaker.start()
-        await listener.start()
-        try:
-            await speaker.publish(to(queue, 1))
-            for command in ("stop_app", "reset", "start_app"):
-                await asyncio.to_thread(rabbitmqctl, node, command)
-            await _patiently(lambda: speaker.publish(to(queue, 2)))
-            await _patiently(lambda: drain(listener, queue, 2))
-        finally:
-            await speaker.stop()
-            await listener.stop()
-
-
-async def _patiently(work) -> None:
-    """As consumers and the outbox do: again and again while the broker is unavailable."""
-    async with asyncio.timeout(60):
-        while True:
-            try:
-                await work()
-            except BrokerUnavailableError:
-                await asyncio.sleep(0.1)
-            else:
-                return
+    speaker, listener = RabbitBroker(disposable_broker.url, queues), RabbitBroker(disposable_broker.url, queues)
+    await speaker.start()
+    await listener.start()
+    try:
+        await speaker.publish(to(queue, 1))
+        for command in ("stop_app", "reset", "start_app"):
+            await asyncio.to_thread(disposable_broker.control, command)
+        await retry_while(BrokerUnavailableError, lambda: speaker.publish(to(queue, 2)))
+        await retry_while(BrokerUnavailableError, lambda: drain(listener, queue, 2))
+    finally:
+        await speaker.stop()
+        await listener.stop()
 
 
 async def test_a_queue_that_somebody_deleted_is_there_again_at_the_second_try(
@@ -253,21 +236,18 @@ async def test_a_queue_that_somebody_deleted_is_there_again_at_the_second_try(
 
 
 async def test_a_message_larger_than_the_broker_allows_is_told_as_such_each_time(
-    rabbitmq_server: LocalRabbitMQ, tmp_path: Path, queues: Topology
+    disposable_broker: LocalRabbitMQ, queues: Topology
 ) -> None:
-    if rabbitmq_server.node is None:
-        pytest.skip("only a private node may be given another limit")
-    folder = tmp_path / "narrow"
-    folder.mkdir()
-    (folder / "advanced.config").write_text("[{rabbit, [{max_message_size, 10000}]}].")
-    with rabbitmq_node(folder) as node:
-        broker = RabbitBroker(node.url, queues)
-        await broker.start()
-        try:
-            queue = queues.queues[0].name
-            for _ in range(2):
-                with pytest.raises(MessageTooLargeError, match="max_message_size"):
-                    await asyncio.wait_for(broker.publish(to(queue, 1, body=b"x" * 10_001)), SOON)
-            await broker.publish(to(queue, 1, body=b"x" * 10_000))
-        finally:
-            await broker.stop()
+    # RabbitMQ 4 caches the limit as a persistent term.
+    lower_limit = "application:set_env(rabbit, max_message_size, 10000), persistent_term:put(max_message_size, 10000)."
+    await asyncio.to_thread(disposable_broker.control, "eval", lower_limit)
+    broker = RabbitBroker(disposable_broker.url, queues)
+    await broker.start()
+    try:
+        queue = queues.queues[0].name
+        for _ in range(2):
+            with pytest.raises(MessageTooLargeError, match="max_message_size"):
+                await asyncio.wait_for(broker.publish(to(queue, 1, body=b"x" * 10_001)), SOON)
+        await broker.publish(to(queue, 1, body=b"x" * 10_000))
+    finally:
+        await broker.stop()

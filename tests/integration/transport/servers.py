@@ -6,10 +6,7 @@ import inspect
 import ipaddress
 import json
 import os
-import resource
-import shutil
 import signal
-import socket
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -21,16 +18,16 @@ from types import TracebackType
 from typing import Any, Self
 
 import asyncssh
-import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from esrbridge.local.processes import free_ports, wait_until
+from esrbridge.local.processes import free_ports
 from shared.config.connections import Connection
+from tests.support.prerequisites import require_program
+from tests.support.waiting import eventually_sync, is_listening
 
 PASSWORD = "canary-password-4711"
-ANSWER_SECONDS = 30.0
 
 
 @dataclass(slots=True)
@@ -66,13 +63,10 @@ class Server:
 
 
 def _wait_for(server: Server) -> None:
-    def answers() -> bool:
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", server.port)) == 0
 
     assert server.process is not None
     process = server.process
-    wait_until(lambda: answers() or process.poll() is not None, ANSWER_SECONDS)
+    eventually_sync(lambda: is_listening(server.port) or process.poll() is not None)
     assert process.poll() is None, "the server ended at once"
 
 
@@ -88,13 +82,6 @@ def _running(server: Server) -> Iterator[Server]:
 # --- OpenSSH ----------------------------------------------------------------------------------------------------
 
 
-def sshd_program() -> str:
-    found = shutil.which("sshd", path=f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/usr/local/sbin")
-    if found is None:
-        pytest.fail("OpenSSH's server is not installed: see deploy/local/need-server")
-    return found
-
-
 def make_key(path: Path, kind: str = "ssh-ed25519", phrase: str | None = None) -> str:
     """Make a key pair; return the line of its public half."""
     key = asyncssh.generate_private_key(kind)
@@ -106,7 +93,7 @@ def make_key(path: Path, kind: str = "ssh-ed25519", phrase: str | None = None) -
 @contextmanager
 def openssh(folder: Path, *, root: Path | None = None) -> Iterator[Server]:
     """A private sshd that lets the key in ``folder/client`` in, as whoever runs the tests, for SFTP only."""
-    program = sshd_program()
+    program = require_program("sshd", "openssh-server")
     root = root or folder / "root"
     for path in (folder, root):
         path.mkdir(parents=True, exist_ok=True)
@@ -276,28 +263,6 @@ SERVERS: dict[str, Callable[..., Any]] = {"sftp": openssh, "ftps": ftps, "folder
 
 
 # --- a small disk -----------------------------------------------------------------------------------------------
-
-
-@contextmanager
-def small_disk(folder: Path, size: int) -> Iterator[Path]:
-    """A file system of its own with room for ``size`` bytes.
-
-    Where we may not mount one, no file that we or a server started inside writes may grow beyond ``size``.
-    """
-    folder.mkdir(parents=True, exist_ok=True)
-    mount = ["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", str(folder)]
-    if os.geteuid() == 0 and subprocess.run(mount, check=False).returncode == 0:
-        try:
-            yield folder
-        finally:
-            subprocess.run(["umount", "--lazy", folder], check=True)
-    else:
-        before = resource.getrlimit(resource.RLIMIT_FSIZE)
-        resource.setrlimit(resource.RLIMIT_FSIZE, (size, before[1]))
-        try:
-            yield folder
-        finally:
-            resource.setrlimit(resource.RLIMIT_FSIZE, before)
 
 
 # --- a network --------------------------------------------------------------------------------------------------

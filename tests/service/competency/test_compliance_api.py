@@ -3,10 +3,8 @@
 import csv
 import io
 import json
-import subprocess
-import sys
 import zipfile
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree as ET
@@ -20,6 +18,8 @@ from shared.db.engine import make_engine
 from tests.e2e import story
 from tests.service.conftest import Serve
 from tests.service.harness import listening
+from tests.support.cli import run_cli
+from tests.support.embedded import keep_database_running
 
 BASE = "/v1/trusts/991/compliance"
 NAME = '=HYPERLINK("http://x.example")'
@@ -126,14 +126,12 @@ def test_a_sheet_holds_texts_as_they_are_and_days_as_days() -> None:
 
 
 def run(*arguments: str, code: int = 0) -> str:
-    command = [sys.executable, "-m", "esrbridge.cli", "compliance", *arguments]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120, encoding="utf-8")
-    assert done.returncode == code, done.stdout + done.stderr
+    done = run_cli("compliance", *arguments, code=code)
     return done.stdout if code == 0 else done.stderr
 
 
 @pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """A folder in which the story's full file was taken; two subjects are required of everybody."""
     folder = tmp_path_factory.mktemp("compliance")
     trust = story.trust("999", {"driver": "files"})
@@ -141,9 +139,9 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     trust["compliance"] = {"esr_requirements": "ignored", "rules": rules}
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
     story.put(folder, "999", story.FULL, story.sample("999", story.FULL))
-    command = [sys.executable, "-m", "esrbridge.cli", "once", str(folder), "--now", "2026-03-02T06:00"]
-    subprocess.run(command, capture_output=True, check=True, timeout=120)
-    return folder
+    with keep_database_running(folder):
+        run_cli("once", folder, "--now", "2026-03-02T06:00")
+        yield folder
 
 
 def test_the_command_prints_figures_with_bars_and_the_same_figures_as_json(folder: Path) -> None:

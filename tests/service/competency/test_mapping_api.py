@@ -1,8 +1,6 @@
 """Mappings by HTTP and by command: the same answers, and refusals that say why."""
 
 import json
-import subprocess
-import sys
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +11,7 @@ from shared.config import load_config
 from shared.config.mappings import from_yaml, of_config
 from tests.e2e import story
 from tests.service.conftest import Serve
+from tests.support.cli import run_cli
 
 REASON = {"who": "sam", "why": "safeguarding is trained in the LMS"}
 CONTENT = {"mappings": [{"competence_id": "100", "certification": "FIRE"}]}
@@ -59,9 +58,7 @@ async def test_an_empty_draft_is_applied_and_undone_by_http_and_another_trust_do
 
 
 def run(*arguments: str, code: int = 0) -> str:
-    command = [sys.executable, "-m", "esrbridge.cli", *arguments]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
-    assert done.returncode == code, done.stdout + done.stderr
+    done = run_cli(*arguments, code=code)
     return done.stdout if code < 2 else done.stderr
 
 

@@ -1,19 +1,19 @@
 """``esrbridge completions`` on a folder, as an operator uses it; and the same by HTTP."""
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
 import pytest
 import yaml
-from typer.testing import CliRunner
 
-from esrbridge.cli import app
 from tests.e2e import story
 from tests.service.confirmations.rig import OTHER, SENT, answer, complete, head, rigged, sent
 from tests.service.conftest import Serve
 from tests.service.harness import Running
+from tests.support.cli import run_cli
+from tests.support.embedded import keep_database_running
 
 VPD = "999"
 SENT_FILE = story.SENT.format(vpd=VPD)
@@ -21,27 +21,27 @@ LOADED, REFUSED = f"L{VPD}-0000000001", f"L{VPD}-0000000002"
 
 
 def run(*arguments: str | Path, code: int = 0) -> Any:
-    done = CliRunner().invoke(app, ["completions", *map(str, arguments)])
-    assert done.exit_code == code, done.output
+    done = run_cli("completions", *arguments, code=code)
     assert [name for name in ("Fern", "Rowan", "Sampleton", "Mockford") if name in done.output] == []
     return json.loads(done.stdout) if not code else done.stderr
 
 
 @pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     folder = tmp_path_factory.mktemp("completions")
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [story.trust(VPD, {"driver": "files"})]}))
     for name, content in story.files(VPD)[:3]:
         story.put(folder, VPD, name, content)
-    CliRunner().invoke(app, ["once", str(folder), "--now", story.NOW, "--json"])
+    run_cli("once", str(folder), "--now", story.NOW, "--json", code=None)
     story.put(folder, VPD, story.ANSWERS, story.answers(VPD))
-    done = CliRunner().invoke(app, ["once", str(folder), "--now", "2026-03-04T07:00", "--json"])
+    done = run_cli("once", str(folder), "--now", "2026-03-04T07:00", "--json", code=None)
     told = json.loads(done.stdout)["trusts"][VPD]
     assert (told["refused_by_esr"], told["answers_of_esr"]) == (
         {"B202": 1}, {"open": 0, "overdue": 0, "unmatched": 1}
     )  # fmt: skip
     assert told["events"]["confirmations.ConfirmationUnmatched"] == 1
-    return folder
+    with keep_database_running(folder):
+        yield folder
 
 
 def test_items_are_listed_and_chosen(folder: Path) -> None:

@@ -17,11 +17,11 @@ from shared.db.engine import make_engine
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.tracing.tracer import TRACER
 from tests.e2e import feed
-from tests.integration.messaging.queues import depth_becomes, drain, empty
+from tests.integration.messaging.queues import depth_becomes, drain
 from tests.service.harness import running
 from tests.service.ingest.test_stalled import LONG_AGO
 from tests.service.ingest.test_turns import Ingest, ingest
-from tests.service.test_settings_in_force import until
+from tests.support.waiting import eventually
 
 __all__ = ["ingest"]
 
@@ -99,7 +99,6 @@ async def test_the_second_full_file_travels_in_bundles_unless_every_record_is_wa
     engine, broker = make_engine(database, name="test"), RabbitBroker(rabbitmq_url)
     await broker.start()
     await broker.remember("ingest.mark")  # or records that are on their way are sent once more
-    await empty(rabbitmq_url, "people.records", "people.bundles")
     way = {"database": database, "password": passwords["ingest"], "broker": rabbitmq_url, "files": tmp_path}
     folder = tmp_path / "991" / "from-esr"
     folder.mkdir(parents=True)
@@ -116,7 +115,7 @@ async def test_the_second_full_file_travels_in_bundles_unless_every_record_is_wa
                 on = date(2026, 3, day)
                 name = feed.name("991", on, day, full=True)
                 (folder / name).write_bytes(feed.feed("991", on, day, feed.staff(range(1, 4)), full=True))
-                assert await until(lambda name=name: split(name))
+                assert await eventually(lambda name=name: split(name))
             for queue, messages in (("people.records", records), ("people.bundles", bundles)):
                 await drain(broker, queue, messages)
                 await depth_becomes(broker, queue, 0)

@@ -5,7 +5,7 @@ import hashlib
 import subprocess
 import sys
 import textwrap
-from collections.abc import AsyncIterator, Callable, Mapping
+from collections.abc import AsyncIterator, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from datetime import UTC, datetime
 from pathlib import Path
@@ -27,7 +27,8 @@ from shared.db.engine import make_engine
 from shared.db.ledger import Ledger
 from tests.integration.faulty_network import Network
 from tests.service.conftest import Serve
-from tests.service.harness import TIMEOUT, Running, running
+from tests.service.harness import Running, running
+from tests.support.waiting import TIMEOUT_SECONDS
 
 CONFIG = BridgeConfig.model_validate(
     {
@@ -66,18 +67,8 @@ async def get(running: Running, path: str, status: int = 200) -> Any:
 
 async def adding_up(running: Running, url: str) -> dict[str, Any]:
     """Ask for a receipt until every completion of it has its fate."""
-    said: dict[str, Any] = await until(running, url, lambda said: bool(said["adds_up"]))
+    said: dict[str, Any] = await running.wait_for_json(url, lambda body: bool(body["adds_up"]))
     return said
-
-
-async def until(running: Running, path: str, holds: Callable[[Any], bool]) -> Any:
-    """Ask until the answer is as it should be."""
-    async with asyncio.timeout(TIMEOUT):
-        while True:
-            answer = await running.client.get(path)
-            if answer.status_code == 200 and holds(answer.json()):
-                return answer.json()
-            await asyncio.sleep(0.05)
 
 
 def archived(folder: Path) -> list[str]:
@@ -386,7 +377,7 @@ async def test_while_the_database_is_away_nothing_is_taken_and_the_sender_is_tol
         assert archived(tmp_path) == []
         assert (await running.client.get(f"/v1/trusts/923/receipts/{'0' * 32}")).status_code == 503
         network.mend()
-        await until(running, "/health/ready", lambda said: not said["waiting"])
+        await running.wait_for_json("/health/ready", lambda body: not body["waiting"])
         said = await post(running, "923", item("923", 1))
         assert (await get(running, said["status_url"]))["records"] == 1
 
@@ -396,11 +387,11 @@ async def test_while_the_broker_is_away_a_batch_is_taken_all_the_same(
 ) -> None:
     async with Network(rabbitmq_url) as network, serve("ingest", broker=network.url) as running:
         await network.cut()
-        async with asyncio.timeout(TIMEOUT):
+        async with asyncio.timeout(TIMEOUT_SECONDS):
             said = await post(running, "924", item("924", 1))
         assert len(archived(tmp_path)) == 1
         network.mend()
-        await until(running, said["status_url"], lambda said: said["status"] == "split")
+        await running.wait_for_json(said["status_url"], lambda body: body["status"] == "split")
 
 
 async def test_a_batch_that_cannot_be_archived_is_not_taken(serve: Serve, tmp_path: Path) -> None:
@@ -446,6 +437,7 @@ DYING = """
 
 
 @pytest.mark.parametrize(("moment", "vpd"), [("after the archive", "926"), ("before the archive", "927")])
+@pytest.mark.system
 async def test_a_service_killed_before_its_commit_has_taken_nothing_and_takes_it_when_it_is_sent_again(
     serve: Serve,
     rows: Any,
@@ -490,6 +482,6 @@ async def test_the_door_and_the_folder_do_not_take_each_others_files_for_their_o
         folder.mkdir(parents=True)
         (folder / f"api-{said['receipt']}.csv").write_bytes(b"not,ours\n1,2\n")
         path = "/v1/trusts/929/files"
-        files = await until(running, path, lambda said: len(said) == 2 and said[0]["status"] != "received")
+        files = await running.wait_for_json(path, lambda body: len(body) == 2 and body[0]["status"] != "received")
         assert [(one["status"], one["code"]) for one in files] == [("quarantined", "L002"), ("complete", "")]
         assert (await get(running, said["status_url"]))["status"] == "complete"

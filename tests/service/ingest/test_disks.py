@@ -1,16 +1,10 @@
 """A disk of ingest that is full or lost: it says so, takes nothing by halves, and goes on by itself."""
 
-import asyncio
 import shutil
-from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
-import pytest
-
-from tests.integration.transport.servers import small_disk
 from tests.service.conftest import Serve
-from tests.service.harness import TIMEOUT, Running
+from tests.support.disks import full_disk
 
 SAMPLES = Path(__file__).parents[2] / "samples"
 FULL = "CS_991_CST_CSF_20260302_00000001.DAT"
@@ -20,20 +14,6 @@ COMPLETION = {
     "reference": "r1", "person_id": "9000001", "certification_idnumber": "FIRE",
     "completed_at": "2026-03-03T14:22:10+00:00",
 }  # fmt: skip
-
-
-async def until(running: Running, path: str, wanted: Callable[[Any], bool]) -> Any:
-    """Ask until the answer is as wanted; fail with the last one."""
-    said: Any = None
-    try:
-        async with asyncio.timeout(TIMEOUT):
-            while True:
-                said = (await running.client.get(path)).json()
-                if wanted(said):
-                    return said
-                await asyncio.sleep(0.05)
-    except TimeoutError:
-        pytest.fail(f"{path} still says {said}")
 
 
 def put(folder: Path, name: str = FULL, content: bytes = FULL_BYTES) -> Path:
@@ -46,28 +26,27 @@ def put(folder: Path, name: str = FULL, content: bytes = FULL_BYTES) -> Path:
 async def test_a_full_archive_is_told_as_such_and_files_are_taken_once_there_is_room(
     serve: Serve, tmp_path: Path
 ) -> None:
-    with small_disk(tmp_path / "archive", 64 * 1024) as archive:
-        filler = archive / "filler"
-        filler.write_bytes(b"x" * 64 * 1024)
+    archive = tmp_path / "archive"
+    with full_disk(archive) as free_space:
         async with serve("ingest") as running:
             put(tmp_path)
-            said = await until(running, "/health/ready", lambda said: bool(said["waiting"]))
+            said = await running.wait_for_json("/health/ready", lambda body: bool(body["waiting"]))
             assert said["waiting"] == {"door": "STORAGE_UNAVAILABLE"}
             assert (await running.client.get("/health/ready")).status_code == 503
             assert (await running.client.get("/v1/trusts/991/files")).json() == []
             assert [one.name for one in archive.rglob("*.part")] == []
             refused = await running.client.post("/v1/trusts/991/completions", json={"completions": [COMPLETION]})
             assert (refused.status_code, refused.json()["detail"][:16]) == (503, "the disk is full")
-            filler.unlink()
-            await until(running, "/v1/trusts/991/files", lambda said: [one["name"] for one in said] == [FULL])
-            await until(running, "/health/ready", lambda said: said["waiting"] == {})
+            free_space()
+            await running.wait_for_json("/v1/trusts/991/files", lambda body: [one["name"] for one in body] == [FULL])
+            await running.wait_for_json("/health/ready", lambda body: body["waiting"] == {})
 
 
 async def test_a_receipt_tells_what_it_can_when_the_archive_was_lost(serve: Serve, tmp_path: Path) -> None:
     async with serve("ingest") as running:
         taken = await running.client.post("/v1/trusts/992/completions", json={"completions": [COMPLETION]})
         receipt = taken.json()["status_url"]
-        await until(running, receipt, lambda said: said["status"] == "split")
+        await running.wait_for_json(receipt, lambda body: body["status"] == "split")
         shutil.rmtree(tmp_path / "archive")
         said = (await running.client.get(receipt)).json()
         assert (said["purged"], said["records"], said["completions"]) == (True, 1, [])
@@ -86,9 +65,11 @@ async def test_a_trust_whose_folder_is_shut_keeps_no_other_from_its_confirmation
             (inbox / FULL.replace("991", vpd)).write_bytes(b"no file of ESR's")
             asked = await running.client.post(f"/v1/trusts/{vpd}/snapshot-requests", json={"who": "sam", "why": "test"})
             assert asked.status_code == 202
-        await until(running, "/health/ready", lambda said: said["waiting"].get("answers") == "STORAGE_UNAVAILABLE")
-        await until(running, "/v1/trusts/992/files", lambda said: said[0]["answered"])
-        await until(running, "/v1/trusts/992/snapshot-requests", lambda said: said[0]["delivered"])
+        await running.wait_for_json(
+            "/health/ready", lambda body: body["waiting"].get("answers") == "STORAGE_UNAVAILABLE"
+        )
+        await running.wait_for_json("/v1/trusts/992/files", lambda body: body[0]["answered"])
+        await running.wait_for_json("/v1/trusts/992/snapshot-requests", lambda body: body[0]["delivered"])
         shut.unlink()
-        await until(running, "/health/ready", lambda said: "answers" not in said["waiting"])
+        await running.wait_for_json("/health/ready", lambda body: "answers" not in body["waiting"])
         assert len(list(shut.glob("*_CTC_*"))) == 1

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from tests.service.conftest import Serve
-from tests.service.ingest.test_disks import FULL, put, until
+from tests.service.ingest.test_disks import FULL, put
 
 NAMES = (".hidden.DAT", f"{FULL}.filepart", f"{FULL}.PART", "a.crdownload", "a.tmp", "Thumbs.db", "desktop.ini", "~$a")
 LAST = "~~.txt"
@@ -14,5 +14,5 @@ async def test_uploads_on_their_way_and_what_windows_leaves_are_passed_over(serv
     async with serve("ingest") as running:
         for name in (*NAMES, LAST, FULL):
             put(tmp_path, name)
-        said = await until(running, "/v1/trusts/991/files", lambda said: len(said) > 1)
+        said = await running.wait_for_json("/v1/trusts/991/files", lambda body: len(body) > 1)
         assert {one["name"] for one in said} == {FULL, LAST}

@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -435,11 +436,14 @@ async def test_a_turn_ends_in_time_to_note_what_was_sent_though_the_broker_is_sl
     publish = ingest.broker.publish
 
     async def slowly(messages: Sequence[Message]) -> None:
-        await asyncio.sleep(0.05)
+        clock.seconds += 1
         await publish(messages)
 
+    clock = SimpleNamespace(seconds=0, monotonic=lambda: clock.seconds)
+    monkeypatch.setattr(splitter, "time", clock)
     monkeypatch.setattr(ingest.broker, "publish", slowly)
-    sent = await asyncio.wait_for(ingest.splitter(claim_seconds=3.0).run(), 2.5)
+    sent = await ingest.splitter(claim_seconds=60).run()
+    assert clock.seconds < 60
     assert 0 < sent < TURN
     assert (await ingest.file("A")).position == sent
 

@@ -1,9 +1,6 @@
 """The HTTP face of nights, on a running service."""
 
-import asyncio
-
 from tests.service.conftest import Serve
-from tests.service.harness import TIMEOUT
 
 
 async def test_a_running_service_shows_its_steps_and_runs_one_again(serve: Serve) -> None:
@@ -29,12 +26,10 @@ async def test_a_running_service_shows_its_steps_and_runs_one_again(serve: Serve
 
 async def test_a_running_service_runs_its_steps_by_itself_and_tells_which_are_late_as_a_metric(serve: Serve) -> None:
     async with serve("ingest") as running:
-        async with asyncio.timeout(TIMEOUT):
-            while True:
-                found = (await running.client.get("/v1/trusts/992/nights")).json()["steps"]
-                if {one["step"]: one["state"] for one in found}.get("purge") in ("done", "due"):
-                    break
-                await asyncio.sleep(0.05)
+        night = await running.wait_for_json(
+            "/v1/trusts/992/nights",
+            lambda body: any(step["step"] == "purge" and step["state"] in ("done", "due") for step in body["steps"]),
+        )
         metrics = (await running.client.get("/metrics")).text
-    assert {one["step"] for one in found} == {"purge", "files-due"}
+    assert {step["step"] for step in night["steps"]} == {"purge", "files-due"}
     assert "# TYPE esrbridge_late_steps gauge" in metrics

@@ -21,6 +21,7 @@ from shared.errors import DecisionError, StorageUnavailableError
 from shared.nights.duties import Night
 from shared.nights.store import NightStore
 from tests.service.nights.rig import MORNING, VPD, Rig, Worker, at, each, evening, replica, trust
+from tests.support.waiting import eventually
 
 DAY = date(2026, 3, 2)
 
@@ -292,11 +293,7 @@ async def test_a_process_that_is_killed_in_the_middle_is_replaced(
     assert await rig.nights.run() == 0
     victim.kill()
     await victim.communicate()
-    async with asyncio.timeout(20):
-        while True:
-            if await rig.nights.run():
-                break
-            await asyncio.sleep(0.05)  # the server notices a little later that nobody is there any more
+    await eventually(rig.nights.run)  # PostgreSQL notices the lost connection a little later
     assert worker.days == ["03-02"]
     assert (await rig.states())["03-02"] == "done"
 

@@ -146,14 +146,17 @@ async def test_a_site_stays_with_the_process_that_knows_it_while_that_shows_sign
         return await lms.make(trust)
 
     async with replicas(database, passwords, lms.trusts, make) as [one, other]:
+        await one.settle()
         for revision in range(1, 6):
+            # Longer than a lease and without work, so that only its renewal keeps the site with this process.
+            for _ in range(3):
+                await wait(one.work.engine, CLAIM / 2)
+                one.reconciler._next_sign = 0.0
+                assert await one.reconciler.run() == 0
             await other.tell("901", renamed(FERN, revision, last_name=f"Name{revision}"), file_no=revision)
-            await wait(one.work.engine, CLAIM / 2)
-            one.reconciler._next_sign = 0.0
-            assert await one.reconciler.run() >= 0
             assert await other.settle() == 0
-            await one.settle()
-        assert lms.sites["901"].accounts()[0]["lastname"] == "Name5"
+            assert await one.settle() == 1
+            assert lms.sites["901"].accounts()[0]["lastname"] == f"Name{revision}"
         assert len(made) == 1
 
 

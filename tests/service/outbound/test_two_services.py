@@ -13,10 +13,11 @@ from sandbox.lms.site import SandboxLms
 from shared.config import TrustConfig
 from shared.events import Person
 from tests.e2e.test_lms_products import served
-from tests.service.harness import TIMEOUT, Running, running
+from tests.service.harness import Running, running
 from tests.service.outbound.bench import somebody
 from tests.service.outbound.replicas import renamed, replicas
 from tests.service.test_settings_in_force import write
+from tests.support.waiting import eventually
 
 TOKEN = "the-right-token"
 
@@ -72,12 +73,6 @@ async def site(service: Running, vpd: str = "991") -> Any:
     return (await service.client.get(f"/v1/trusts/{vpd}/site")).json()
 
 
-async def until(condition: Any) -> None:
-    async with asyncio.timeout(TIMEOUT):
-        while not await condition():  # noqa: ASYNC110 - what others do is seen by looking
-            await asyncio.sleep(0.05)
-
-
 async def test_two_instances_make_each_account_once_and_keep_it_up(stand: Stand) -> None:
     people = [somebody(str(9_000_000 + number)) for number in range(30)]
     async with stand.started():
@@ -89,7 +84,7 @@ async def test_two_instances_make_each_account_once_and_keep_it_up(stand: Stand)
         async def done() -> bool:
             return {vpd: stand.accounts(vpd) for vpd in stand.lms} == wanted
 
-        await until(done)
+        await eventually(done)
         assert [len(lms.accounts()) for lms in stand.lms.values()] == [30, 30]
 
 
@@ -103,7 +98,7 @@ async def test_a_token_that_is_replaced_is_tried_at_once_and_both_instances_say_
         async def barred() -> bool:
             return all([(await site(service))["waits"] for service in services])
 
-        await until(barred)
+        await eventually(barred)
         first, second = [await site(service) for service in services]
         assert first == second
         assert first["code"].startswith("LMS_MISCONFIGURED")
@@ -113,7 +108,7 @@ async def test_a_token_that_is_replaced_is_tried_at_once_and_both_instances_say_
         async def made() -> bool:
             return bool(stand.accounts("991")) and not any([(await site(service))["waits"] for service in services])
 
-        await until(made)
+        await eventually(made)
 
 
 async def test_a_site_whose_address_is_corrected_is_tried_at_once(stand: Stand) -> None:
@@ -124,14 +119,14 @@ async def test_a_site_whose_address_is_corrected_is_tried_at_once(stand: Stand) 
         async def waits() -> bool:
             return all([(await site(service))["waits"] for service in services])
 
-        await until(waits)
+        await eventually(waits)
         stand.urls["991"] = stand.urls["991"].removesuffix("/nowhere")
         stand.settle()
 
         async def made() -> bool:
             return bool(stand.accounts("991"))
 
-        await until(made)
+        await eventually(made)
 
 
 async def test_a_secret_that_cannot_be_read_keeps_one_trust_waiting_and_the_service_at_work(stand: Stand) -> None:
@@ -143,7 +138,7 @@ async def test_a_secret_that_cannot_be_read_keeps_one_trust_waiting_and_the_serv
         async def told() -> bool:
             return bool(stand.accounts("992")) and (await site(service))["waits"]
 
-        await until(told)
+        await eventually(told)
         said = await site(service)
         assert "token-991 cannot be read: No such file or directory" in said["findings"][0]["sentence"]
         ready = await service.client.get("/health/ready")
@@ -154,4 +149,4 @@ async def test_a_secret_that_cannot_be_read_keeps_one_trust_waiting_and_the_serv
         async def made() -> bool:
             return bool(stand.accounts("991"))
 
-        await until(made)
+        await eventually(made)

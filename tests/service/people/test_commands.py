@@ -1,20 +1,20 @@
 """``esrbridge people`` on a folder, as an operator uses it; and the same by HTTP."""
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
 import pytest
 from sqlalchemy import insert
-from typer.testing import CliRunner
 
-from esrbridge.cli import app
 from esrbridge.embedded import as_role
 from services.people import schema
 from shared.db.engine import make_engine
 from tests.service.conftest import Serve
 from tests.service.harness import Running
+from tests.support.cli import run_cli
+from tests.support.embedded import copied_bridge
 
 VPD = "999"
 WHO = {"who": "sam", "why": "checked"}
@@ -25,20 +25,25 @@ LIST = (
 
 
 def run(*arguments: str | Path, code: int | None = 0) -> Any:
-    done = CliRunner().invoke(app, ["people", *map(str, arguments)])
-    assert done.exit_code == (code or 0), done.output
+    done = run_cli("people", *arguments, code=code or 0)
     return json.loads(done.stdout) if code == 0 else done.stderr
 
 
 @pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def prepared_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("people")
     (folder / "bridge.yaml").write_text(f'trusts: [{{vpd: "{VPD}"}}]\n')
     (folder / VPD / "from-trust").mkdir(parents=True)
     (folder / VPD / "from-trust" / "list.csv").write_text(LIST)
-    done = CliRunner().invoke(app, ["once", str(folder), "--now", "2026-03-03T06:00", "--json"])
+    done = run_cli("once", str(folder), "--now", "2026-03-03T06:00", "--json", code=None)
     assert json.loads(done.stdout)["trusts"][VPD]["people"] == {"non_staff": 2}
     return folder
+
+
+@pytest.fixture
+def folder(prepared_folder: Path, tmp_path: Path) -> Iterator[Path]:
+    with copied_bridge(prepared_folder, tmp_path / "bridge") as copy:
+        yield copy
 
 
 def test_a_list_of_the_trust_is_taken_and_accounted_for_and_its_people_are_shown(folder: Path) -> None:
@@ -142,7 +147,7 @@ def test_everything_held_of_one_person_is_handed_out_with_a_reason(folder: Path,
     assert "people,facts,1,data.last_name,Mockford" in (tmp_path / "file.csv").read_text(encoding="utf-8")
     assert "nothing is held" in run("file", folder, "N-V9", "--why", "request 12", code=2)
     assert "--why" in run("file", folder, "N-V1", "--why", " ", code=2)
-    done = CliRunner().invoke(app, ["status", str(folder), "--now", "2026-03-03T06:00", "--json"])
+    done = run_cli("status", str(folder), "--now", "2026-03-03T06:00", "--json", code=None)
     assert done.exit_code == 1  # ESR has been silent, or two records may be one human: nothing else is wrong
     assert {one["what"] for one in json.loads(done.stdout)["trusts"][VPD]["needs_somebody"]} <= {
         "duplicates", "feed-silent", "file-late",

@@ -14,7 +14,7 @@ from services.ingest.schema import COLLECTED
 from shared.config.connections import Connection
 from shared.errors import StorageUnavailableError
 from shared.transport.rounds import Pace
-from tests.integration.transport.servers import Cable, Server, ftps, small_disk
+from tests.integration.transport.servers import Cable, Server, ftps
 from tests.service.transport.conftest import (
     BIG,
     CLOCK,
@@ -30,6 +30,7 @@ from tests.service.transport.conftest import (
     without,
     work,
 )
+from tests.support.disks import small_disk
 
 
 async def test_files_come_in_whole_with_their_times_and_stay_on_the_server(

@@ -12,8 +12,10 @@ from services.ingest.arrival.collect import Collector
 from services.outbound.delivery.files import Deliverer
 from services.outbound.schema import DELIVERED
 from shared.transport.rounds import Pace
-from tests.integration.transport.servers import SERVERS, Cable, Server, openssh, small_disk
+from tests.integration.transport.servers import SERVERS, Cable, Server, openssh
 from tests.service.transport.conftest import BIG, Deliver, Now, Open, all_of, carried, config, names, put, without, work
+from tests.support.disks import small_disk
+from tests.support.waiting import eventually
 
 
 async def test_a_file_is_delivered_once_under_its_own_name_and_stays_here(
@@ -205,9 +207,8 @@ async def test_a_full_disk_on_the_other_side_is_waited_for_and_not_left_full(
         job = deliverer(server.connection(timeout_seconds=3))
         await all_of(job)
         assert job.waiting == {f"{vpd}/esr": "TRANSPORT_UNAVAILABLE"}
-        async with asyncio.timeout(30):  # the FTPS server no longer answers, and removes the file in its own time
-            while names(server.root / "In"):  # noqa: ASYNC110 - a folder tells of it in no other way
-                await asyncio.sleep(0.02)
+        # The FTPS server no longer responds, and removes the file in its own time.
+        await eventually(lambda: not names(server.root / "In"))
 
 
 async def test_whoever_collects_a_file_the_moment_it_arrives_gets_it_once(

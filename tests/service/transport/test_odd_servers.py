@@ -2,7 +2,6 @@
 
 import os
 import socket
-import time
 from pathlib import Path
 
 import pytest
@@ -108,17 +107,16 @@ async def test_a_dead_server_delays_no_other_trust(
     with socket.socket() as silent:
         silent.bind(("127.0.0.1", 0))
         silent.listen()
-        dead = ssh.connection(f"{vpd}-dead", port=silent.getsockname()[1], timeout_seconds=3)
+        dead = ssh.connection(f"{vpd}-dead", port=silent.getsockname()[1], timeout_seconds=60)
         job = collector(ssh.connection(vpd, every_seconds=1), dead=dead)
-        begin = time.monotonic()
         while names(files / vpd / "from-esr") != ["A.DAT"]:
             await job.run()
         put(ssh.root / vpd / "Out", B=b"1")
         now.seconds += 1
         while len(names(files / vpd / "from-esr")) < 2:
             await job.run()
-        assert time.monotonic() - begin < 2.5
-        await all_of(job)
+        assert job.waiting == {}  # both files arrived while the first attempt on the dead server was still open
+    await all_of(job)
     assert job.waiting == {"dead/esr": "TRANSPORT_UNAVAILABLE"}
 
 

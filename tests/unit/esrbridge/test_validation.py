@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 from rich.progress import Progress
-from typer.testing import CliRunner, Result
+from typer.testing import Result
 
-from esrbridge.cli import app
 from esrbridge.validation import TextOutlet, validate_path
+from tests.support.cli import run_cli
 
 NAME = "CS_999_CST_CSC_20260303_00000002.DAT"
 HEADER = f"HDR~{NAME}~20260303 031500~999~20260302 000000~20260303 000000~01"
@@ -25,9 +25,7 @@ def put(folder: Path, *records: str, name: str = NAME, count: int | None = None)
 
 
 def run(*arguments: object, code: int) -> Result:
-    result = CliRunner().invoke(app, ["validate", *map(str, arguments)])
-    assert result.exit_code == code, result.output
-    return result
+    return run_cli("validate", *arguments, code=code)
 
 
 def told(*arguments: object, code: int) -> Any:

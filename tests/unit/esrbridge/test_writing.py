@@ -1,7 +1,7 @@
 """A one-shot run waits for files that somebody is still writing, and not for ever."""
 
-import threading
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -19,28 +19,36 @@ def put(folder: Path, name: str) -> Path:
     return path
 
 
-def test_a_file_is_waited_for_until_its_writer_closes_it(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    path = put(tmp_path, "export.csv")
-    with path.open("a") as file:
-        waiting = threading.Thread(target=wait_for_writers, args=(tmp_path, CONFIG))
-        waiting.start()
-        waiting.join(0.3)
-        assert waiting.is_alive()
-        file.write(" and the other half")
-    waiting.join(5)
-    assert not waiting.is_alive()
+@pytest.fixture
+def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
+    """A clock that only sleeping moves. ``on_sleep`` plays the program that writes the file."""
+
+    def sleep(seconds: float) -> None:
+        clock.seconds += seconds
+        assert clock.seconds < 10 * writing.PATIENCE, "it waits for ever"
+        clock.on_sleep()
+
+    clock = SimpleNamespace(seconds=0.0, monotonic=lambda: clock.seconds, sleep=sleep, on_sleep=lambda: None)
+    monkeypatch.setattr(writing, "time", clock)
+    return clock
+
+
+def test_a_file_is_waited_for_until_its_writer_closes_it(tmp_path: Path, clock, capsys) -> None:
+    with put(tmp_path, "export.csv").open("ab", buffering=0) as file:
+        clock.on_sleep = lambda: file.write(b"more") if clock.seconds < 3 * writing.PATIENCE else file.close()
+        wait_for_writers(tmp_path, CONFIG)
+    assert clock.seconds == pytest.approx(3 * writing.PATIENCE, abs=0.5)
     assert capsys.readouterr().err == "waiting for export.csv, which is still being written\n"
 
 
-def test_a_file_that_is_open_and_stays_as_it_is_is_not_waited_for_long(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(writing, "PATIENCE", 0.2)
+def test_a_file_that_is_open_and_stays_as_it_is_is_not_waited_for_long(tmp_path: Path, clock) -> None:
     with put(tmp_path, "export.csv").open("a"):
         wait_for_writers(tmp_path, CONFIG)
+    assert clock.seconds == pytest.approx(writing.PATIENCE, abs=0.5)
 
 
-def test_what_is_passed_over_and_what_is_whole_are_not_waited_for(tmp_path: Path) -> None:
+def test_ignored_files_and_closed_files_are_not_waited_for(tmp_path: Path, clock, capsys) -> None:
     put(tmp_path, "whole.csv")
     with put(tmp_path, "export.csv.filepart").open("a"):
         wait_for_writers(tmp_path, CONFIG)
+    assert (clock.seconds, capsys.readouterr().err) == (0, "")

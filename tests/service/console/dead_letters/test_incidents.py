@@ -2,7 +2,7 @@
 
 import asyncio
 import re
-from collections.abc import AsyncIterator, Callable, Mapping
+from collections.abc import AsyncIterator, Mapping
 from datetime import timedelta
 from pathlib import Path
 
@@ -11,7 +11,6 @@ from sqlalchemy import text
 
 from esrbridge.embedded import as_role
 from sandbox.lms.site import SandboxLms
-from services.console.dead_letters.age import ALARM, OLDEST
 from services.console.dead_letters.search import Selection
 from services.console.domain import DeadLetterError
 from services.console.handlers import ConsoleHandlers
@@ -31,6 +30,7 @@ from tests.integration.faulty_network import Network
 from tests.service.console.dead_letters.rig import NOON, OPEN, QUEUE, VPD, Rig, record, rigged, watch_of
 from tests.service.outbound.bench import VPD as VPD_OF_THE_LMS
 from tests.service.outbound.bench import outbound_bench, somebody
+from tests.support.waiting import eventually
 
 ROOT = Path(__file__).parents[4]
 
@@ -41,9 +41,11 @@ async def rig(module_database: str, passwords: Mapping[str, str]) -> AsyncIterat
         yield made
 
 
+AGE_METRICS = ("esrbridge_dead_letter_oldest_seconds", "esrbridge_dead_letter_alarm")
+
+
 def read_age_and_alarm(rig: Rig) -> tuple[float | None, ...]:
-    names = ("esrbridge_dead_letter_oldest_seconds", "esrbridge_dead_letter_alarm")
-    return tuple(rig.one.work.metrics.registry.get_sample_value(name, {"vpd": VPD}) for name in names)
+    return tuple(rig.one.work.metrics.registry.get_sample_value(name, {"vpd": VPD}) for name in AGE_METRICS)
 
 
 async def test_incident_1_the_age_of_the_oldest_letter_alerts_and_573_letters_are_replayed_by_one_plan(
@@ -83,7 +85,7 @@ async def test_incident_1_what_somebody_holds_on_purpose_raises_no_alarm(rig: Ri
 
 def test_incident_1_the_alert_is_written_for_the_metric_there_is() -> None:
     rules = (ROOT / "deploy/monitoring/dead-letters.rules.yml").read_text("utf-8")
-    assert set(re.findall(r"esrbridge_\w+", rules)) == {OLDEST._name, ALARM._name}
+    assert set(re.findall(r"esrbridge_\w+", rules)) == set(AGE_METRICS)
 
 
 async def test_incident_2_a_replay_into_a_neighbour_that_is_too_slow_waits_and_makes_no_letters(
@@ -160,9 +162,9 @@ async def test_incidents_4_and_15_records_that_come_while_the_database_is_away_b
         running = asyncio.create_task(consumer.run())
         await network.cut()
         await broker.publish([record(line, "Sample") for line in range(2, 42)])
-        await until(lambda: consumer.lanes[0].waiting_for != "")  # it waits, and says for what
+        await eventually(lambda: consumer.lanes[0].waiting_for != "")  # it waits, and says for what
         network.mend()
-        await until(lambda: consumer.lanes[0].handled >= 40)
+        await eventually(lambda: consumer.lanes[0].handled >= 40)
         running.cancel()
         await asyncio.gather(running, return_exceptions=True)
         assert await broker.depth(f"{QUEUE}.dead-letters") == 0
@@ -187,10 +189,10 @@ async def test_incident_14_letters_that_come_while_the_console_has_no_database_w
             running = asyncio.create_task(consumer.run())
             await network.cut()
             await broker.publish(letters)
-            await until(lambda: consumer.lanes[0].waiting_for != "")
+            await eventually(lambda: consumer.lanes[0].waiting_for != "")
             assert await rig.states() == {}
             network.mend()
-            await until(lambda: consumer.lanes[0].handled >= 50)
+            await eventually(lambda: consumer.lanes[0].handled >= 50)
             running.cancel()
             await asyncio.gather(running, return_exceptions=True)
             await engine.dispose()
@@ -208,11 +210,3 @@ def test_every_queue_has_its_dead_letters_emptied_by_the_console() -> None:
     wiring = (ROOT / "services/console/main.py").read_text("utf-8")
     assert "for queue in QUEUES" in wiring
     assert len({queue.dead for queue in QUEUES}) == len(QUEUES)
-
-
-async def until(true: Callable[[], bool]) -> None:
-    async with asyncio.timeout(120):
-        while True:
-            if true():
-                return
-            await asyncio.sleep(0.02)

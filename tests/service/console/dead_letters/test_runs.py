@@ -1,9 +1,9 @@
 """Plans for many dead letters, and their runs: exactly what was planned, in stages, never too fast, never twice."""
 
-import time
 from collections import Counter
 from collections.abc import AsyncIterator, Mapping
 from datetime import timedelta
+from itertools import pairwise
 from typing import Any
 
 import msgspec
@@ -212,12 +212,22 @@ async def test_a_paused_run_sends_nothing_and_a_stopped_one_never_again(rig: Rig
     assert len(rig.post.sent()) < 20
 
 
-async def test_a_run_keeps_to_its_rate(rig: Rig) -> None:
+async def test_a_run_keeps_to_its_rate(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
+    send, batches = rig.one.runner._send, []
+
+    async def record_batch(unit, row, room, now):
+        size = await send(unit, row, room, now)
+        batches.append((now, size))  # the time that the runner decided by, so the machine's speed plays no part
+        return size
+
+    monkeypatch.setattr(rig.one.runner, "_send", record_batch)
     await mended(rig, *["A!"] * 40)
     number = await started(rig, canary=10, per_second=20)
-    begin = time.monotonic()
     await rig.settle()
-    assert time.monotonic() - begin > 1.0  # 40 letters, of which the last go at once when their turn has come
+    assert sum(size for _, size in batches) == 40
+    assert max(size for _, size in batches) <= 20
+    for (start, size), (next_start, _) in pairwise(batches):
+        assert next_start >= start + timedelta(seconds=size / 20)
     assert (await rig.planner.show(VPD, number))["state"] == "done"
 
 

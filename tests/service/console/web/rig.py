@@ -10,6 +10,7 @@ from urllib.parse import parse_qsl
 
 import httpx2
 from fastapi import FastAPI, HTTPException, Request
+from jinja2 import MemcachedBytecodeCache
 from sqlalchemy import delete, select
 
 from esrbridge.embedded import as_role
@@ -189,6 +190,14 @@ class Web:
         return message.message_id
 
 
+class _MemoryCache(dict):
+    set = dict.__setitem__
+
+
+_COMPILED_TEMPLATES = MemcachedBytecodeCache(_MemoryCache(), ignore_memcache_errors=False)
+"""Every test has its own console, which would otherwise compile the templates again."""
+
+
 @asynccontextmanager
 async def web(
     database: str,
@@ -218,6 +227,7 @@ async def web(
         provider=provider,
         demo=DemoAccounts(config) if demo else None,
     )
+    site.templates.bytecode_cache = _COMPILED_TEMPLATES
     pages = make_pages(site)
     way = httpx2.ASGITransport(pages, raise_app_exceptions=False)
     try:

@@ -12,6 +12,7 @@ from fastapi import FastAPI, HTTPException, Request, Response
 from services.console.web.reads import STEPS, ReadError, Reads, over_http
 from shared.config.console import ServiceAddresses
 from tests.service.conftest import Serve
+from tests.support.waiting import eventually
 
 ASKED: dict[str, list[tuple[str, ...]]] = {
     "ingest": [("files",), ("alarms",)],
@@ -39,9 +40,7 @@ async def test_each_service_answers_what_the_console_asks_of_it(serve: Serve, se
 async def listening(app: FastAPI) -> AsyncIterator[str]:
     server = uvicorn.Server(uvicorn.Config(app, host="127.0.0.1", port=0, log_config=None, lifespan="off"))
     task = asyncio.create_task(server.serve())
-    async with asyncio.timeout(20):
-        while not server.started:  # noqa: ASYNC110 - uvicorn tells of it in no other way
-            await asyncio.sleep(0.01)
+    await eventually(lambda: server.started)
     try:
         yield f"http://127.0.0.1:{server.servers[0].sockets[0].getsockname()[1]}"
     finally:

@@ -212,6 +212,7 @@ async def one_night(bench: CompletionBench) -> None:
     await bench.cut_off()
 
 
+@pytest.mark.system
 async def test_whenever_the_process_dies_the_next_one_ends_with_the_same_files_told_of_once(
     open_bench: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:

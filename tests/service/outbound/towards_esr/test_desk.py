@@ -8,9 +8,7 @@ from typing import Any
 
 import pytest
 from sqlalchemy import text
-from typer.testing import CliRunner
 
-from esrbridge.cli import app
 from services.outbound.accounts import desk as people_desk
 from services.outbound.schema import METADATA
 from shared import events
@@ -18,6 +16,7 @@ from shared.errors import DecisionError
 from shared.events import Event
 from tests.service.conftest import Serve
 from tests.service.outbound.towards_esr.bench import FERN, LMS, ROWAN, VPD, CompletionBench, completion_bench
+from tests.support.cli import run_cli
 
 FIRST = "L999-0000000001"
 
@@ -195,8 +194,7 @@ def test_the_commands_decide_on_a_folder(tmp_path: Path) -> None:
     (tmp_path / "bridge.yaml").write_text(f'trusts: [{{vpd: "{VPD}"}}]\n')
 
     def run(*arguments: str, code: int = 0) -> Any:
-        done = CliRunner().invoke(app, ["completions", arguments[0], str(tmp_path), *arguments[1:]])
-        assert done.exit_code == code, done.output
+        done = run_cli("completions", arguments[0], str(tmp_path), *arguments[1:], code=code)
         return json.loads(done.stdout) if not code else done.stderr
 
     why = ("--why", "checked")

@@ -5,9 +5,9 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 from datetime import date, datetime
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -110,7 +110,8 @@ def test_it_goes_on_until_it_is_stopped(folder: Path) -> None:
             os.kill(process.pid, signal.SIGTERM)
 
 
-def test_it_pauses_between_two_looks(folder: Path) -> None:
-    began = time.monotonic()
+def test_it_pauses_between_two_looks(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    pauses: list[float] = []
+    monkeypatch.setattr("sandbox.esr.watch.time", SimpleNamespace(sleep=pauses.append))
     list(watch(folder.parent / "esr.sqlite", "999", folder, every=0.1, rounds=3, clock=CLOCK))
-    assert time.monotonic() - began >= 0.2
+    assert pauses == [0.1, 0.1]

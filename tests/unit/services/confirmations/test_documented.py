@@ -7,11 +7,11 @@ from typing import Any, get_args
 
 import yaml
 
-from services.confirmations import metrics
 from shared.answers.remedies import Remedy
 from shared.answers.words import OURS, REMEDIES, about
 from shared.codes import ConfirmationCode
 from shared.esr.faults import FileCode, RecordCode
+from shared.metrics.registry import Metrics
 
 ROOT = Path(__file__).parents[4]
 PAGE = (ROOT / "docs" / "confirmations.md").read_text("utf-8")
@@ -63,8 +63,8 @@ def _metrics(text: str) -> set[str]:
 def test_alerts_and_panels_look_at_metrics_there_are_and_name_a_part_of_the_page() -> None:
     there = {
         f"{family.name}{'_total' if family.type == 'counter' else ''}"
-        for one in (metrics.OVERDUE, metrics.OLDEST_OPEN, metrics.UNMATCHED, metrics.REFUSED)
-        for family in one.collect()
+        for family in Metrics().registry.collect()
+        if family.name.startswith(("esrbridge_completions_", "esrbridge_confirmations_"))
     }
     written = (MONITORING / "confirmations.rules.yml").read_text("utf-8")
     rules: list[dict[str, Any]] = yaml.safe_load(written)["groups"][0]["rules"]

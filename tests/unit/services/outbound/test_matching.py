@@ -177,6 +177,7 @@ def misspelt(dice: Random, told: dict[str, str]) -> dict[str, str]:
     return told | changes[kind]
 
 
+@pytest.mark.system
 def test_of_100_000_pairs_with_twins_errors_and_changed_names_none_is_linked_wrongly() -> None:
     dice = Random(2026)
     linked = 0

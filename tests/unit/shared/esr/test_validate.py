@@ -5,6 +5,7 @@ import tracemalloc
 from collections import Counter
 from pathlib import Path
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -73,6 +74,7 @@ def test_another_trusts_file_is_refused(tmp_path: Path) -> None:
     assert validate(write(tmp_path, "PRD~1"), vpd="277")[0].fault_counts == {"F004": 1}
 
 
+@pytest.mark.system
 def test_every_one_of_very_many_faults_is_told_in_bounded_memory(tmp_path: Path) -> None:
     path = write(tmp_path, *["PRD~"] * 100_000)
     heard: Counter[int] = Counter()

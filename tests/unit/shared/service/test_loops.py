@@ -2,11 +2,9 @@
 
 import asyncio
 import gc
-import time
 import warnings
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
-from itertools import pairwise
 from types import SimpleNamespace
 from typing import Any
 
@@ -20,6 +18,7 @@ from shared.messaging.topology import RECORDS
 from shared.metrics.registry import Metrics
 from shared.service.component import Component, Job
 from shared.service.loops import GLANCE, IDLE_MOST, IDLE_SHARE, SELDOM, Loops
+from tests.support.waiting import eventually
 
 SOON = 10.0
 LONG = 3600.0
@@ -181,42 +180,38 @@ async def test_a_job_that_did_something_wakes_the_prompt_ones_and_is_asked_again
         await fourth_ran(2)
 
 
-async def test_a_prompt_job_that_is_slow_to_find_nothing_is_not_asked_all_the_time() -> None:
-    times: list[tuple[float, float]] = []
-    enough = asyncio.Event()
+@pytest.fixture
+def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
+    """A clock that the test moves, and the pauses that the loop called "job" asks for."""
+    clock = SimpleNamespace(seconds=0.0, monotonic=lambda: clock.seconds, pauses=[])
+    sleep = asyncio.sleep
 
-    async def slow_to_see() -> int:
-        since = time.monotonic()
-        await asyncio.sleep(0.02)
-        times.append((since, time.monotonic()))
-        if len(times) == 3:
-            enough.set()
+    async def record_pause(seconds: float) -> None:
+        if asyncio.current_task().get_name() == "job":
+            clock.pauses.append(seconds)
+        await sleep(seconds)
+
+    monkeypatch.setattr("shared.service.loops.time", clock)
+    monkeypatch.setattr(asyncio, "sleep", record_pause)
+    return clock
+
+
+@pytest.mark.parametrize(("duration", "pause"), [(0.01, IDLE_SHARE * 0.01), (5, IDLE_MOST)])
+async def test_a_prompt_job_that_is_slow_to_find_nothing_is_not_asked_all_the_time(clock, duration, pause) -> None:
+    async def find_nothing() -> int:
+        clock.seconds += duration
+        loops.wake()
         return 0
 
-    loops = Loops(component(Job("slow", slow_to_see, prompt=True)), every=LONG)
+    loops = Loops(component(Job("job", find_nothing, prompt=True)), every=LONG)
     async with loops.running():
-        async with asyncio.timeout(SOON):
-            while not enough.is_set():
-                loops.wake()
-                await asyncio.sleep(0)
-    for (since, until), (again, _) in pairwise(times):
-        assert again - until >= min((IDLE_SHARE - 1) * (until - since), IDLE_MOST)
+        await eventually(lambda: len(clock.pauses) >= 2)
+    assert clock.pauses[:2] == pytest.approx([pause, pause])
 
 
-async def test_a_job_for_what_only_time_brings_rests_longer() -> None:
-    times: list[float] = []
-    enough = asyncio.Event()
-
-    async def look() -> int:
-        times.append(time.monotonic())
-        if len(times) == 2:
-            enough.set()
-        return 0
-
-    async with Loops(component(Job("seldom", look, seldom=True)), every=0.05).running():
-        async with asyncio.timeout(SOON):
-            await enough.wait()
-    assert times[1] - times[0] >= SELDOM * 0.05
+async def test_a_job_for_what_only_time_brings_rests_longer(clock) -> None:
+    async with Loops(component(Job("job", nothing, seldom=True)), every=LONG).running():
+        assert await eventually(lambda: clock.pauses) == [SELDOM * LONG]
 
 
 @pytest.mark.parametrize("steps", range(5))

@@ -25,6 +25,7 @@ from services.outbound.lms.moodle.driver import MoodleRest
 from services.outbound.lms.port import Account, Answer, Sought
 from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.moodle.call import MoodleCall
+from tests.support.waiting import eventually
 from tests.unit.services.outbound.lms.rig_moodle import FIELDS, KNOWN, Moodle, Seconds, furnished, moodle, settings
 
 APPLIED = Answer("applied")
@@ -86,14 +87,6 @@ def people(site: SandboxMoodle, idnumber: str = "999-1") -> int:
     return sum(one["idnumber"] == idnumber for one in site.accounts())
 
 
-async def until(condition: Callable[[], bool]) -> None:
-    for _ in range(600):
-        if condition():
-            return
-        await asyncio.sleep(0.05)
-    raise TimeoutError
-
-
 # Lost replies, over a real socket
 
 
@@ -103,7 +96,7 @@ async def test_a_creation_that_timed_out_is_looked_up_and_never_blindly_repeated
         assert await driver.ensure_account([ZOE, TOM]) == [LOST, NOT_TRIED]
         assert people(site) == 0
         assert await driver.ensure_account([ZOE]) == [LOST]
-        await until(lambda: people(site) == 1)
+        await eventually(lambda: people(site) == 1)
         site.faults.late_commit = 0
         # Its middle names are not known to have been taken, so they are sent again: a change, no creation.
         assert await driver.ensure_account([ZOE]) == [APPLIED]

@@ -1,0 +1,55 @@
+"""One command of each group in a process of its own.
+
+Commands import their code lazily, so a missing or circular import shows only here: the other tests run them in a
+process that has imported everything.
+"""
+
+import pytest
+import yaml
+
+from esrbridge.cli import COMMANDS, GROUPS
+from tests.e2e import story
+from tests.support.cli import run_cli_process
+from tests.support.embedded import keep_database_running
+
+VPD = "999"
+ENVIRONMENT = {"ESRBRIDGE_NOW": "2026-03-02T06:00"}
+
+CASES = [
+    ("status FOLDER", 0, "Every line accounted for"),
+    ("check FOLDER", 0, VPD),
+    ("migrate", 2, "ESRBRIDGE_ADMIN_DATABASE_URL"),
+    ("codes", 0, "R103"),
+    ("compliance FOLDER --format json", 0, '"day": "2026-03-02"'),
+    ("tell-again FOLDER --why test", 0, "people"),
+    ("dead list FOLDER --json", 0, "[]"),
+    ("files list FOLDER", 0, "complete  19 records"),
+    ("people show FOLDER 9000001", 0, '"state": "employee"'),
+    ("accounts show FOLDER 9000001", 0, '"suspended": false'),
+    ("mappings show FOLDER", 0, "FIRE"),
+    ("nights show FOLDER", 0, "completion-file"),
+    ("completions list FOLDER", 0, "[]"),
+    ("notify test FOLDER", 2, "notices"),
+]
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("processes")
+    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [story.trust(VPD, {"driver": "files"})]}))
+    story.put(folder, VPD, story.FULL, story.sample(VPD, story.FULL))
+    assert run_cli_process("once", folder, "--json", env=ENVIRONMENT).stderr == ""
+    with keep_database_running(folder):
+        yield folder
+
+
+@pytest.mark.parametrize(("command", "code", "expected"), CASES, ids=[case[0] for case in CASES])
+def test_a_command_runs_in_a_new_process(folder, command, code, expected):
+    arguments = [folder if word == "FOLDER" else word for word in command.split()]
+    result = run_cli_process(*arguments, code=code, env=ENVIRONMENT)
+    assert expected in (result.stderr if code else result.stdout)
+
+
+def test_every_command_module_has_a_case():
+    modules = COMMANDS | GROUPS
+    assert {modules[command.split()[0]] for command, _, _ in CASES} == set(modules.values())

@@ -1,0 +1,53 @@
+"""The whole loop as separate processes on RabbitMQ and PostgreSQL, and any one of them killed at any moment."""
+
+import asyncio
+import random
+from collections.abc import Awaitable, Callable, Iterator
+
+import pytest
+
+from shared.db.releases import SERVICES
+from tests.e2e import story
+from tests.e2e.stack import Stack, running_stack
+from tests.e2e.telling import STEPS, Telling, assert_logs_hold_no_personal_data, observe
+from tests.support.brokers import start_broker
+
+VICTIMS = {name: str(902 + number) for number, name in enumerate((*SERVICES, "lms", "rabbitmq", "emptied", "postgres"))}
+"""Each process is killed while a trust of its own goes through the story."""
+
+
+@pytest.fixture(scope="module")
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
+    """Servers of its own, because tests kill them."""
+    folder = tmp_path_factory.mktemp
+    vpds = list(VICTIMS.values())
+    with (
+        start_broker(folder("broker")) as broker,
+        running_stack(folder("stack"), folder("cluster"), broker, vpds) as running,
+    ):
+        yield running
+
+
+@pytest.mark.parametrize("victim", VICTIMS)
+async def test_killing_one_process_at_any_moment_and_starting_it_again_ends_the_same(stack: Stack, victim: str) -> None:
+    vpd = VICTIMS[victim]
+    name = f"lms-{vpd}" if victim == "lms" else victim
+
+    await Telling(stack, vpd, _killing(stack, name, random.Random(vpd))).tell()
+
+    assert await observe(stack, vpd) == story.expected(vpd)
+    assert_logs_hold_no_personal_data(stack)
+
+
+def _killing(stack: Stack, victim: str, moments: random.Random) -> Callable[[int], Awaitable[None]]:
+    """Return what kills the victim a moment after some steps began, wherever it then is, and starts it again."""
+    # Dead letters that a broker takes with it are lost, as the manual says: there is one from the fifth file on.
+    possible = range(4 if victim == "emptied" else STEPS)
+    chosen = moments.sample(possible, 2 if victim in ("rabbitmq", "emptied") else 3)
+
+    async def disturb(step: int) -> None:
+        if step in chosen:
+            await asyncio.sleep(moments.uniform(0.0, 0.8))
+            await asyncio.to_thread(stack.kill_and_restart, victim)
+
+    return disturb

@@ -1,0 +1,118 @@
+"""RabbitMQ for tests: one node per worker and one virtual host per module, started only when a test needs them."""
+
+import os
+import secrets
+from contextlib import contextmanager, suppress
+from itertools import chain
+
+import aio_pika
+import httpx2
+import pytest
+from aio_pika.exceptions import ChannelNotFoundEntity
+from yarl import URL
+
+from esrbridge.local import rabbitmq
+from esrbridge.local.docker import engine_answers
+from esrbridge.local.rabbitmq import find_server
+from shared.messaging.topology import QUEUES
+from tests.support.prerequisites import report_missing
+from tests.support.waiting import run_in_thread
+
+_ADD_VHOST = (
+    'ok = rabbit_vhost:add(<<"{name}">>, <<"tests">>), '
+    'ok = rabbit_auth_backend_internal:set_permissions(<<"{user}">>, <<"{name}">>, '
+    '<<".*">>, <<".*">>, <<".*">>, <<"tests">>)'
+)
+
+
+def require_installed_rabbitmq():
+    """Return the ``rabbitmq-server`` program, for tests that a container cannot serve."""
+    return find_server() or report_missing("rabbitmq-server", "Install micromamba or RabbitMQ.")
+
+
+def start_broker(folder):
+    """Return a context manager for a new node that the test may kill: an installed server, else a container."""
+    if find_server() is None and not engine_answers():
+        report_missing("RabbitMQ", "Start Docker, or install micromamba or RabbitMQ.")
+    return rabbitmq(folder, prefer_installed=True)
+
+
+@pytest.fixture(scope="session")
+def rabbitmq_server(tmp_path_factory):
+    """This worker's node. Tests may run ``rabbitmqctl`` on it, and must leave it as they found it."""
+    with start_broker(tmp_path_factory.mktemp("rabbitmq")) as server:
+        yield server
+
+
+@pytest.fixture
+def disposable_broker(tmp_path):
+    """A node for this test alone, which it may kill, empty or reconfigure."""
+    with start_broker(tmp_path / "rabbitmq") as server:
+        yield server
+
+
+@pytest.fixture
+def rabbitmq_url(module_vhost):
+    """The URL of the module's virtual host, without the messages that earlier tests left in the bridge's queues."""
+    run_in_thread(_purge_queues(module_vhost))
+    return module_vhost
+
+
+@pytest.fixture(scope="module")
+def module_vhost(request):
+    if url := os.environ.get("ESRBRIDGE_TEST_BROKER_URL"):
+        with _external_vhost(URL(url)) as vhost_url:
+            yield vhost_url
+    else:
+        yield next(request.getfixturevalue("fresh_vhosts"))
+
+
+@pytest.fixture(scope="session")
+def fresh_vhosts(rabbitmq_server):
+    """An iterator of URLs of unused virtual hosts on this worker's node.
+
+    They are created ten at a time, because each start of ``rabbitmqctl`` takes a second or two. They are not deleted:
+    the node ends with the session, and RabbitMQ 3.10 stops dead-lettering for good when a queue is deleted while its
+    dead-letter worker starts.
+    """
+    url = URL(rabbitmq_server.url)
+
+    def create_batch():
+        names = [_make_vhost_name() for _ in range(10)]
+        rabbitmq_server.control("eval", ", ".join(_ADD_VHOST.format(name=name, user=url.user) for name in names) + ".")
+        return [str(url.with_path(name)) for name in names]
+
+    return chain.from_iterable(iter(create_batch, None))
+
+
+async def _purge_queues(url):
+    async with await aio_pika.connect(url) as connection:
+        channel = await (await connection.channel()).get_underlay_channel()
+        with suppress(ChannelNotFoundEntity):  # no service has declared them
+            for queue in QUEUES:
+                await channel.queue_purge(queue.name)
+                await channel.queue_purge(queue.dead)
+
+
+@contextmanager
+def _external_vhost(url):
+    """AMQP cannot create a virtual host, so a broker that runs elsewhere needs its management API."""
+    api = os.environ.get("ESRBRIDGE_TEST_BROKER_API", f"http://{url.host}:15672")
+    name = _make_vhost_name()
+    with httpx2.Client(base_url=api, auth=(url.user or "guest", url.password or "guest"), timeout=60) as client:
+        try:
+            client.put(f"/api/vhosts/{name}", json={}).raise_for_status()  # its creator gets all permissions
+        except httpx2.HTTPError as error:
+            pytest.fail(
+                f"Cannot create a virtual host at {api}: {error}. Put an administrator in ESRBRIDGE_TEST_BROKER_URL "
+                "and the URL of the management API in ESRBRIDGE_TEST_BROKER_API.",
+                pytrace=False,
+            )
+        try:
+            yield str(url.with_path(name))
+        finally:
+            client.delete(f"/api/vhosts/{name}").raise_for_status()
+
+
+def _make_vhost_name():
+    return f"test-{secrets.token_hex(6)}"

@@ -1,0 +1,115 @@
+"""PostgreSQL for tests: one server per worker, and databases that are copies of a migrated template.
+
+The fixtures give an administrator's URL; a service's is ``as_role(database, "people", passwords["people"])``. Roles
+belong to the whole server, so they are created once and keep their passwords for the session.
+"""
+
+import os
+import secrets
+from contextlib import contextmanager
+
+import asyncpg
+import pytest
+from sqlalchemy.engine import make_url
+
+from esrbridge.local import postgres
+from shared.db.migrate import migrate_at
+from shared.db.releases import SERVICES
+from tests.support.waiting import run_in_thread
+
+_DELETE_ALL_ROWS = """
+SET session_replication_role = replica;  -- turns off foreign keys and the triggers that protect audit tables
+DO $$ DECLARE name regclass; BEGIN
+    FOR name IN SELECT oid FROM pg_class WHERE relkind = 'r' AND relname <> 'alembic_version'
+        AND relnamespace NOT IN ('pg_catalog'::regnamespace, 'information_schema'::regnamespace)
+    LOOP
+        IF pg_relation_size(name) > 0 THEN EXECUTE format('DELETE FROM %s', name); END IF;
+    END LOOP;
+END $$
+"""
+
+
+def tune_for_tests(url):
+    """Drop two costs from a server of our own. Tests kill processes, never the machine, and have no real passwords."""
+    password = make_url(url).password
+    _execute(
+        url,
+        "ALTER SYSTEM SET fsync = off",
+        # The default is 4,096 rounds of hashing for every connection.
+        "ALTER SYSTEM SET scram_iterations = 1",
+        "SET scram_iterations = 1",
+        f"ALTER ROLE postgres PASSWORD '{password}'",
+        "SELECT pg_reload_conf()",
+    )
+
+
+@pytest.fixture(scope="session")
+def postgres_url(tmp_path_factory):
+    given = os.environ.get("ESRBRIDGE_TEST_DATABASE_URL")
+    with postgres(tmp_path_factory.mktemp("postgres"), given=given, prefer_wheel=True) as server:
+        if server.origin == "wheel":
+            tune_for_tests(server.url)
+        yield server.url
+
+
+@pytest.fixture(scope="session")
+def passwords():
+    return {service: secrets.token_urlsafe(18) for service in SERVICES}
+
+
+@pytest.fixture(scope="session")
+def migrated_template(postgres_url, passwords):
+    """The name of the template database. It cannot be copied while anything is connected to it."""
+    with _copied_database(postgres_url, "template1") as url:
+        run_in_thread(migrate_at(url, passwords))
+        yield make_url(url).database
+
+
+@pytest.fixture
+def database(postgres_url, migrated_template):
+    """A migrated, empty database for this test alone."""
+    with _copied_database(postgres_url, migrated_template) as url:
+        yield url
+
+
+@pytest.fixture
+def empty_database(postgres_url):
+    """A database before any migration."""
+    with _copied_database(postgres_url, "template1") as url:
+        yield url
+
+
+@pytest.fixture(scope="module")
+def shared_database(postgres_url, migrated_template):
+    """For module-scoped fixtures. Tests use ``module_database``."""
+    with _copied_database(postgres_url, migrated_template) as url:
+        yield url
+
+
+@pytest.fixture
+def module_database(shared_database):
+    """The module's database with all rows deleted: cheaper than ``database``, for tests that change only rows."""
+    _execute(shared_database, _DELETE_ALL_ROWS)
+    return shared_database
+
+
+@contextmanager
+def _copied_database(server_url, template):
+    name = f"esrbridge_test_{secrets.token_hex(6)}"
+    _execute(server_url, f"CREATE DATABASE {name} TEMPLATE {template}")
+    try:
+        yield make_url(server_url).set(database=name).render_as_string(hide_password=False)
+    finally:
+        _execute(server_url, f"DROP DATABASE {name} WITH (FORCE)")
+
+
+def _execute(url, *statements):
+    async def execute_all():
+        connection = await asyncpg.connect(url)
+        try:
+            for statement in statements:
+                await connection.execute(statement)
+        finally:
+            await connection.close()
+
+    run_in_thread(execute_all())

@@ -1,0 +1,59 @@
+"""The test set-up itself: a mistake in it would leave tests out, or let them pass, without any sign."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from tests.support.tiers import TIERS
+from tests.support.waiting import eventually
+
+ROOT = Path(__file__).parents[2]
+NEEDS_A_PROGRAM = """
+from tests.support.prerequisites import require_program
+def test_server(): require_program("no-such-server", "its-package")
+def test_other(): pass
+"""
+
+
+@pytest.fixture
+def run_pytest(pytester, monkeypatch):
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    return lambda plugin, *options: pytester.runpytest_subprocess("-p", f"tests.support.{plugin}", *options)
+
+
+def test_a_missing_program_leaves_its_tests_out_and_says_which(pytester, run_pytest, monkeypatch):
+    monkeypatch.delenv("CI", raising=False)
+    pytester.makepyfile(test_needs=NEEDS_A_PROGRAM)
+    result = run_pytest("prerequisites")
+    result.assert_outcomes(passed=1, skipped=1)
+    result.stdout.fnmatch_lines(["1 left out: no-such-server not found*its-package*", "*1  test_needs.py"])
+
+
+def test_a_missing_program_is_a_failure_in_ci(pytester, run_pytest, monkeypatch):
+    monkeypatch.setenv("CI", "true")
+    pytester.makepyfile(test_needs=NEEDS_A_PROGRAM)
+    run_pytest("prerequisites").assert_outcomes(passed=1, failed=1)
+
+
+def test_the_longest_files_run_first(pytester, run_pytest):
+    pytester.makepyfile(**dict.fromkeys(("test_a", "test_b", "test_c"), "def test_it(): pass"))
+    (pytester.mkdir("tests") / "durations.json").write_text(json.dumps({"test_b.py": 10, "test_c.py": 20}))
+    run_pytest("scheduling").stdout.fnmatch_lines(["test_c.py*", "test_b.py*", "test_a.py*"])
+
+
+@pytest.mark.parametrize("prefix", TIERS)
+def test_each_tier_rule_names_existing_tests(prefix):
+    path, _, name = prefix.partition("::")
+    assert f"def {name}" in (ROOT / path).read_text() if name else (ROOT / path).exists()
+
+
+async def test_a_wait_returns_the_first_accepted_result():
+    assert await eventually(iter([1, 2, 3]).__next__, lambda number: number > 1) == 2
+
+
+async def test_a_wait_that_times_out_fails_with_the_last_result():
+    with pytest.raises(AssertionError, match="last result: 'held'\nthe log"):
+        await eventually(
+            lambda: "held", lambda status: status == "complete", timeout_seconds=0, explain=lambda: "the log"
+        )
