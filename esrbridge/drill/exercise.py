@@ -30,6 +30,7 @@ from esrbridge.drill.lms import SECRETS, TOKEN, Barred
 from esrbridge.drill.stage import LAST_NIGHT, MAIL, NOW, Place, at, look
 from esrbridge.embedded import Bridge
 from esrbridge.once import CONFIG, with_bridge
+from esrbridge.reports.report import collect
 from services.console.dead_letters.checking import forget_profiles
 from shared.clock import FixedClock
 from shared.errors import ConfigurationError
@@ -119,8 +120,10 @@ def check(folder: Path) -> Cleared:
     found: Cleared = []
 
     async def judge(bridge: Bridge) -> dict[str, Any]:
-        for one in incidents:
-            found.append((one, one.check(await look(bridge, one.place))))
+        reports = (await collect(bridge))["trusts"]
+        for incident in incidents:
+            seen = await look(bridge, incident.place, reports[incident.vpd])
+            found.append((incident, incident.check(seen)))
         return {}
 
     asyncio.run(with_bridge(folder, FixedClock(datetime.fromisoformat(NOW)), judge))

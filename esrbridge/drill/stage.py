@@ -13,7 +13,6 @@ from sqlalchemy import select
 
 from esrbridge.embedded import Bridge
 from esrbridge.lms import IN_PROCESS
-from esrbridge.reports.report import collect
 from sandbox.lms.site import SandboxLms
 from services.confirmations import store as confirmations
 from services.console import audit, store
@@ -199,10 +198,9 @@ class Seen:
         return {key for key, one in self.accounts.items() if one["suspended"]}
 
 
-async def look(bridge: Bridge, place: Place) -> Seen:
-    """Return what is to be seen of a trust now."""
+async def look(bridge: Bridge, place: Place, report: dict[str, Any]) -> Seen:
+    """Return what is to be seen of a trust now. ``report`` is its part of the status report."""
     vpd = place.vpd
-    report = (await collect(bridge))["trusts"][vpd]
     async with bridge.readers["console"].trust(vpd) as connection:
         letters = (await connection.execute(select(store.LETTERS).where(store.LETTERS.c.vpd == vpd))).all()
         deeds = await audit.read(connection, vpd, limit=1_000)

@@ -1,5 +1,7 @@
 """Wiring of ``competency``: run with ``python -m services.competency.main``."""
 
+from fastapi import APIRouter
+
 from services.competency import handlers
 from services.competency.api import make_router
 from services.competency.compliance.api import add_compliance_routes
@@ -24,8 +26,12 @@ NAME = "competency"
 def build(context: Context) -> Component:
     """Put the service together."""
     competency = CompetencyHandlers(context.work, context.config)
-    router = make_router(context.reader, competency.desk)
-    add_compliance_routes(router, context.reader, context.config, context.clock)
+
+    def build_router() -> APIRouter:
+        router = make_router(context.reader, competency.desk)
+        add_compliance_routes(router, context.reader, context.config, context.clock)
+        return with_file(router, NAME, context.reader, HELD)
+
     give_up, lanes = context.work.give_up, context.lanes
     bundles = known.Known(NAME, context.work)
     nights = Nights(context.work, context.config.trusts, [new_day(competency.tick, context.work.forget)], METADATA)
@@ -62,7 +68,7 @@ def build(context: Context) -> Component:
         ),
         nights=nights,
         retelling=telling,
-        router=with_file(router, NAME, context.reader, HELD),
+        build_router=build_router,
     )
 
 

@@ -46,7 +46,7 @@ def build(context: Context) -> Component:
         nights=nights,
         retelling=telling,
         attention=attention.matters,
-        router=with_file(make_router(context.reader, context.config), NAME, context.reader, HELD),
+        build_router=lambda: with_file(make_router(context.reader, context.config), NAME, context.reader, HELD),
     )
 
 

@@ -61,7 +61,7 @@ def build(context: Context) -> Component:
             *([Job(desk.JOB, notices.run)] if context.api_token else []),
         ),
         attention=matters,
-        router=_routes(context, schemas, planner, watch, reads, notices),
+        build_router=lambda: _routes(context, schemas, planner, watch, reads, notices),
         guard=guard_of(context),
         pages=pages_of(context),
     )

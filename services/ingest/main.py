@@ -2,6 +2,8 @@
 
 from typing import Final
 
+from fastapi import APIRouter
+
 from services.ingest import attention, figures, nightly
 from services.ingest.api import make_router
 from services.ingest.arrival import regain
@@ -76,10 +78,13 @@ def build(context: Context) -> Component:
     answers = Answers(work, profiles, context.files, archive.path, patience)
     watch = Watch(work, trusts, lambda: door.taken)
     nights = Nights(work, trusts, nightly.duties(watch, Purge(work, trusts, archive)), METADATA)
-    router = make_router(context.reader, work, requests, archive.path)
-    add_completion_routes(router, context, archive.path)
-    add_non_staff_route(router, context, archive.path)
-    add_handing_in(router, sources, work, archive.path)
+
+    def build_router() -> APIRouter:
+        router = make_router(context.reader, work, requests, archive.path)
+        add_completion_routes(router, context, archive.path)
+        add_non_staff_route(router, context, archive.path)
+        add_handing_in(router, sources, work, archive.path)
+        return with_file(router, NAME, context.reader, HELD)
 
     async def start_over() -> int:
         await split.start_over()
@@ -111,7 +116,7 @@ def build(context: Context) -> Component:
         on_demand=(Job("start-over", start_over),),
         attention=attention.matters,
         figures=figures.read,
-        router=with_file(router, NAME, context.reader, HELD),
+        build_router=build_router,
     )
 
 

@@ -59,9 +59,11 @@ def build(context: Context, site: MakeSite = make_site) -> Component:
     deliverer = Deliverer(context.work, context.config, context.files)
     nights = Nights(context.work, trusts, [nightly.duty(completions, profiles)], METADATA)
 
-    router = APIRouter()
-    router.include_router(make_router(context.reader, context.config, completions, context.work))
-    router.include_router(make_people_router(context.work, context.reader, reconciler))
+    def build_router() -> APIRouter:
+        router = APIRouter()
+        router.include_router(make_router(context.reader, context.config, completions, context.work))
+        router.include_router(make_people_router(context.work, context.reader, reconciler))
+        return with_file(router, NAME, context.reader, HELD)
 
     async def write_now() -> int:
         written = sum([await completions.write(trust.vpd) for trust in trusts])
@@ -87,7 +89,7 @@ def build(context: Context, site: MakeSite = make_site) -> Component:
         retelling=telling,
         on_demand=(Job("write-completion-files", write_now),),
         leave=reconciler.stop,
-        router=with_file(router, NAME, context.reader, HELD),
+        build_router=build_router,
     )
 
 

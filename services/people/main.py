@@ -41,7 +41,7 @@ def build(context: Context) -> Component:
         nights=nights,
         retelling=telling,
         attention=attention.matters,
-        router=with_file(make_router(context.reader, people.desk), NAME, context.reader, HELD),
+        build_router=lambda: with_file(make_router(context.reader, people.desk), NAME, context.reader, HELD),
     )
 
 

@@ -1,8 +1,9 @@
 """What a service is made of, and what it is made from: the terms in which every ``main.py`` wires its parts."""
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from datetime import datetime
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Protocol
 
@@ -78,7 +79,7 @@ async def _no_figures(*_: object) -> Reading:
     return {}
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Component:
     """A service, built but not running."""
 
@@ -94,13 +95,18 @@ class Component:
     """What it tells again after the broker has forgotten it; doing so is one of the jobs."""
     attention: Attention = _no_matters
     figures: Figures = _no_figures
-    router: APIRouter = field(default_factory=APIRouter)
+    build_router: Callable[[], APIRouter] = APIRouter
     leave: Callable[[], Awaitable[None]] = _nothing
     """Lets go of what its jobs still hold between two runs, once they are not run any more."""
     guard: Callable[..., Any] | None = None
     """A FastAPI dependency that decides who may use the router, in place of the check of the one token."""
     pages: ASGIApp | None = None
     """Pages for people, below the router; they see to themselves who may see them."""
+
+    @cached_property
+    def router(self) -> APIRouter:
+        """The service's API, built on first use: that is slow, and most commands on a folder never need it."""
+        return self.build_router()
 
 
 class Build(Protocol):

@@ -10,6 +10,8 @@ import httpx2
 import pytest
 from cryptography import x509
 
+from services.console.web.reads import over_http
+from shared.config.console import ServiceAddresses
 from shared.errors import LmsUnavailableError
 from shared.lms.moodle.call import MoodleCall
 from tests.integration.transport.servers import LOOPBACK, Authority, make_authority
@@ -64,3 +66,14 @@ async def test_an_lms_with_the_certificate_of_another_is_told_nothing(authority:
             with pytest.raises(LmsUnavailableError):
                 await ask(url)
         assert heard == []
+
+
+async def test_the_console_verifies_the_certificate_of_a_service_on_https(authority: Authority, tmp_path: Path) -> None:
+    async def call_service(signer: Authority) -> int:
+        async with lms(signer.certify(tmp_path / "service.pem", LOOPBACK)) as (url, _):
+            client = over_http(ServiceAddresses(people=url), TOKEN)._clients["people"]
+            return (await client.get("/json")).json()
+
+    assert await call_service(authority) == 7
+    with pytest.raises(httpx2.ConnectError, match="CERTIFICATE_VERIFY_FAILED"):
+        await call_service(make_authority(tmp_path / "stranger"))

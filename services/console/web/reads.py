@@ -4,6 +4,7 @@ What a page does is what the command line does with the same route: the service 
 """
 
 import re
+import ssl
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 from urllib.parse import quote
@@ -116,12 +117,15 @@ def _reason(answer: httpx2.Response) -> str:
 def over_http(addresses: ServiceAddresses, token: str) -> Reads:
     """Return a way to ask services at their addresses, with the token they share."""
     alone = httpx2.Limits(max_keepalive_connections=0)  # nothing is left open that somebody would have to close
-    tls = httpx2.create_ssl_context()  # otherwise each client loads the system's certificates again
+    urls = addresses.model_dump()
+    # Loading the system's certificates is slow: do it once, and only if needed. An empty context trusts no server.
+    uses_tls = any(httpx2.URL(url).scheme == "https" for url in urls.values())
+    tls = httpx2.create_ssl_context() if uses_tls else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     return Reads(
         {
             service: httpx2.AsyncClient(
                 base_url=url, headers={"Authorization": f"Bearer {token}"}, timeout=SECONDS, limits=alone, verify=tls
             )
-            for service, url in addresses.model_dump().items()
+            for service, url in urls.items()
         }
     )
