@@ -5,6 +5,8 @@ Run with ``python -m esrbridge.console demo``. The other services are asked thro
 
 import asyncio
 import secrets
+import signal
+import sys
 from datetime import datetime
 from pathlib import Path
 from typing import Annotated, Any, Final
@@ -125,6 +127,8 @@ def console(
     now: Annotated[str, typer.Option(help="What time it is on the pages: a moment, or 'now'.")] = AFTER_THE_DEMO,
 ) -> None:
     """Serve the console of a folder on this machine, with invented accounts."""
+    # uvicorn raises the signal again after its shutdown. The default action would leave PostgreSQL running.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     with failing():
         moment = None if now == "now" else datetime.fromisoformat(now)
         asyncio.run(serve_console(folder, moment, port, Console(soft_wrap=True)))

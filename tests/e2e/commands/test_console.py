@@ -45,3 +45,4 @@ def test_changed_settings_show_within_seconds_to_whoever_is_signed_in_and_faulty
     finally:
         console.terminate()
         console.wait(60)
+    assert not (tmp_path / "state/postgres/pgdata/postmaster.pid").exists(), "PostgreSQL was left running"
