@@ -68,6 +68,8 @@ async def test_a_trace_leads_from_a_line_to_the_account_and_from_a_completion_to
     story.prepare_lms(tmp_path / "lms.sqlite", VPD)
     clock = FixedClock(datetime.fromisoformat(story.NOW))
     TRACER.begin("test", 1.0)
+    # The second file changes Fern only through lines without her person ID, so no line can be this trace's root.
+    indirect_trace_id = bytes.fromhex(TRACER.of_person(VPD, "feed", 20260303_00000002, "9000001").split("-")[1])
     try:
         async with open_bridge(load_config(tmp_path / "bridge.yaml"), tmp_path, clock, site=embedded_site) as bridge:
             for name, content in story.files(VPD):
@@ -84,10 +86,11 @@ async def test_a_trace_leads_from_a_line_to_the_account_and_from_a_completion_to
     completed = {"completion.upsert", "competency.CertificationCompleted", "outbound.CompletionSent"}
     assert any(completed | {"confirmations.CompletionConfirmed"} <= names for names in told)
     assert any(completed | {"confirmations.CompletionRejected"} <= names for names in told)
-    for trace in traces:
-        first = {span.span_id for span in trace if not span.parent_span_id}
-        assert len(first) == 1, f"no single root span: {[span.name for span in trace]}"
-        assert {span.parent_span_id for span in trace if span.parent_span_id} <= first
+    assert indirect_trace_id in collector.traces
+    for trace_id, spans in collector.traces.items():
+        roots = {span.span_id for span in spans if not span.parent_span_id}
+        (parent,) = {span.parent_span_id for span in spans if span.parent_span_id}
+        assert roots == (set() if trace_id == indirect_trace_id else {parent}), [span.name for span in spans]
     said = {value.value.string_value for trace in traces for span in trace for value in span.attributes}
     assert not said & {"Sampleton", "Mockford", "Fern", "9000001", "QQ123456A", "19900115"}
 
