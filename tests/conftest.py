@@ -49,6 +49,10 @@ def _logs_as_before() -> Iterator[None]:
     structlog.configure(**before)
 
 
+def pytest_sessionstart() -> None:
+    gc.set_threshold(20_000)  # at the default of 700, importing and building applications triggers it constantly
+
+
 def pytest_collection_finish() -> None:
     # Otherwise every full garbage collection scans all imported modules and collected tests.
     gc.collect()

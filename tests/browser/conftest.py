@@ -33,8 +33,9 @@ SECONDS: Final = 60
 
 @pytest.fixture(scope="session")
 def chromium() -> str:
-    path = os.environ.get("ESRBRIDGE_TEST_CHROMIUM") or shutil.which("chromium") or shutil.which("chromium-browser")
-    return path or require_program("chromium", "chromium")
+    # The headless shell opens a page for a third of the processor time.
+    installed = filter(None, map(shutil.which, ("chromium-headless-shell", "chromium", "chromium-browser")))
+    return os.environ.get("ESRBRIDGE_TEST_CHROMIUM") or next(installed, None) or require_program("chromium", "chromium")
 
 
 @pytest.fixture(scope="session")
@@ -59,7 +60,9 @@ def browser(chromium: str) -> Iterator[Browser]:
     """For a module, no longer: while Playwright runs, its event loop is in the way of asynchronous tests."""
     sandbox = [] if os.geteuid() else ["--no-sandbox"]  # Chromium's sandbox does not run as root
     with sync_playwright() as playwright:
-        started = playwright.chromium.launch(executable_path=chromium, args=[*sandbox, "--disable-dev-shm-usage"])
+        started = playwright.chromium.launch(
+            executable_path=chromium, args=[*sandbox, "--disable-dev-shm-usage", "--disable-gpu"]
+        )
         yield started
         started.close()
 

@@ -7,7 +7,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 TIMEOUT_SECONDS = 60
-POLL_SECONDS = 0.05
+MAX_POLL_SECONDS = 0.2
 
 
 async def eventually(probe, accept=bool, *, ignoring=(), timeout_seconds=TIMEOUT_SECONDS, explain=str):
@@ -17,6 +17,7 @@ async def eventually(probe, accept=bool, *, ignoring=(), timeout_seconds=TIMEOUT
     """
     __tracebackhide__ = True
     deadline = time.monotonic() + timeout_seconds
+    pause = 0.01
     while True:
         try:
             result = probe()
@@ -28,7 +29,8 @@ async def eventually(probe, accept=bool, *, ignoring=(), timeout_seconds=TIMEOUT
             result = error
         if time.monotonic() >= deadline:
             raise AssertionError(f"condition not met in {timeout_seconds} s; last result: {result!r}\n{explain()}")
-        await asyncio.sleep(POLL_SECONDS)
+        await asyncio.sleep(pause)
+        pause = min(1.5 * pause, MAX_POLL_SECONDS)
 
 
 def eventually_sync(probe, accept=bool, **options):
