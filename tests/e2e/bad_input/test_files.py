@@ -4,6 +4,7 @@ import hashlib
 import os
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from pprint import pformat
 from typing import Any
 
 import pytest
@@ -311,9 +312,9 @@ async def test_a_file_that_comes_before_its_turn_is_held_with_f006_until_the_gap
 
 
 async def _observe(trust: Trust) -> str:
-    """The final state without the trust's number."""
+    """The final state without the trust's number, with sorted keys: the database returns counts in any order."""
     lms = story.prepare_lms(trust.folder / LMS.format(vpd=trust.vpd), trust.vpd)
-    return repr(await story.observe(trust.bridge.readers, lms, trust.vpd)).replace(trust.vpd, "999")
+    return pformat(await story.observe(trust.bridge.readers, lms, trust.vpd)).replace(trust.vpd, "999")
 
 
 async def _assert_last_changes_are_applied(trust: Trust) -> None:

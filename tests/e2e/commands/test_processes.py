@@ -17,7 +17,7 @@ ENVIRONMENT = {"ESRBRIDGE_NOW": "2026-03-02T06:00"}
 
 CASES = [
     ("status FOLDER", 0, "Every line accounted for"),
-    ("check FOLDER", 0, VPD),
+    ("check FOLDER", 0, "trusts: 1, faults: 0"),
     ("migrate", 2, "ESRBRIDGE_ADMIN_DATABASE_URL"),
     ("codes", 0, "R103"),
     ("compliance FOLDER --format json", 0, '"day": "2026-03-02"'),
@@ -29,7 +29,7 @@ CASES = [
     ("mappings show FOLDER", 0, "FIRE"),
     ("nights show FOLDER", 0, "completion-file"),
     ("completions list FOLDER", 0, "[]"),
-    ("notify test FOLDER", 2, "notices"),
+    ("notify test FOLDER --trust 999", 2, "notices"),
 ]
 
 
