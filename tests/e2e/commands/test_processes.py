@@ -29,7 +29,7 @@ CASES = [
     ("mappings show FOLDER", 0, "FIRE"),
     ("nights show FOLDER", 0, "completion-file"),
     ("completions list FOLDER", 0, "[]"),
-    ("notify test FOLDER --trust 999", 2, "notices"),
+    ("notify test http://127.0.0.1:1 --trust 999", 2, "set ESRBRIDGE_API_TOKEN"),
 ]
 
 
