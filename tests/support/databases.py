@@ -81,7 +81,7 @@ def empty_database(postgres_url):
 
 @pytest.fixture(scope="module")
 def shared_database(postgres_url, migrated_template):
-    """For module-scoped fixtures. Tests use ``module_database``."""
+    """Not emptied between tests: for module-scoped fixtures, and property tests that empty it for each example."""
     with _copied_database(postgres_url, migrated_template) as url:
         yield url
 

@@ -135,14 +135,14 @@ async def final(rig: Rig) -> dict[str, Any]:
 @given(details, confirmations, st.integers(0, 2**32))
 @settings(max_examples=EXAMPLES)
 def test_what_is_heard_in_any_order_and_number_ends_the_same(
-    module_database: str, passwords: Mapping[str, str], detail: Detail, said: Sequence[Any], seed: int
+    shared_database: str, passwords: Mapping[str, str], detail: Detail, said: Sequence[Any], seed: int
 ) -> None:
     files, dice = of_files(said), random.Random(seed)
     in_order = [*SENDINGS, *(message for file in files for message in file)]
 
     async def both() -> tuple[dict[str, Any], dict[str, Any]]:
-        expected = await played(module_database, passwords, detail, in_order, None)
-        return await played(module_database, passwords, detail, shuffled(files, dice), dice), expected
+        expected = await played(shared_database, passwords, detail, in_order, None)
+        return await played(shared_database, passwords, detail, shuffled(files, dice), dice), expected
 
     found, expected = asyncio.run(both())
     assert found == expected
