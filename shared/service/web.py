@@ -85,7 +85,7 @@ def health_routes(name: str, context: Context, loops: Loops, follower: Follower)
 
     @router.get("/metrics", response_class=Response)
     async def metrics() -> Response:
-        """Prometheus metrics of this service. Nobody else is asked: metrics have to say that the database is away."""
+        """Prometheus metrics of this service. A scrape runs no query, so it works while the database is unavailable."""
         exposed = context.work.metrics
         waiting = {progress.name for progress in loops.progress if progress.waiting_for}
         stuck = {progress.name for progress in loops.progress if progress.stuck}

@@ -38,7 +38,7 @@ async def test_a_full_archive_is_told_as_such_and_files_are_taken_once_there_is_
             refused = await running.client.post("/v1/trusts/991/completions", json={"completions": [COMPLETION]})
             assert (refused.status_code, refused.json()["detail"][:16]) == (503, "the disk is full")
             free_space()
-            await running.wait_for_json("/v1/trusts/991/files", lambda body: [one["name"] for one in body] == [FULL])
+            await running.wait_for_json("/v1/trusts/991/files", lambda body: [file["name"] for file in body] == [FULL])
             await running.wait_for_json("/health/ready", lambda body: body["waiting"] == {})
 
 

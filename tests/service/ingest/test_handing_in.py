@@ -11,7 +11,7 @@ async def test_a_file_that_is_handed_in_goes_the_way_of_every_file(serve: Serve,
         for _ in range(2):  # a second time changes nothing
             taken = await running.client.post("/v1/trusts/991/files", params={"name": FULL}, content=FULL_BYTES)
             assert (taken.status_code, taken.json()["name"]) == (202, FULL)
-        await running.wait_for_json("/v1/trusts/991/files", lambda body: [one["status"] for one in body] == ["split"])
+        await running.wait_for_json("/v1/trusts/991/files", lambda body: [file["status"] for file in body] == ["split"])
         said = (await running.client.get(f"/v1/trusts/991/files/{FULL}")).json()
         assert [(one["kind"], one["code"]) for one in said] == [("CSF", "")]
 
@@ -35,5 +35,5 @@ async def test_files_of_one_name_are_versions_wherever_they_belong_and_stop_nobo
             names.append(taken.json()["name"])
         assert names == ["export.csv", "export (2).csv"]
         await running.wait_for_json(
-            "/v1/trusts/992/files", lambda body: [one["status"] for one in body] == ["split"] * 2
+            "/v1/trusts/992/files", lambda body: [file["status"] for file in body] == ["split"] * 2
         )
