@@ -1,5 +1,6 @@
 """RabbitMQ for tests: one node per worker and one virtual host per module, started only when a test needs them."""
 
+import fcntl
 import os
 import secrets
 from contextlib import contextmanager, suppress
@@ -59,12 +60,18 @@ def rabbitmq_url(module_vhost):
 
 
 @pytest.fixture(scope="module")
-def module_vhost(request):
-    if url := os.environ.get("ESRBRIDGE_TEST_BROKER_URL"):
-        with _external_vhost(URL(url)) as vhost_url:
+def module_vhost(request, tmp_path_factory):
+    url, api = os.environ.get("ESRBRIDGE_TEST_BROKER_URL"), os.environ.get("ESRBRIDGE_TEST_BROKER_API")
+    if not url:
+        yield next(request.getfixturevalue("fresh_vhosts"))
+    elif api:
+        with _external_vhost(URL(url), api) as vhost_url:
             yield vhost_url
     else:
-        yield next(request.getfixturevalue("fresh_vhosts"))
+        # There is only the virtual host in the URL, so the workers use it one at a time.
+        with (tmp_path_factory.getbasetemp().parent / "vhost.lock").open("w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            yield url
 
 
 @pytest.fixture(scope="session")
@@ -95,9 +102,8 @@ async def _purge_queues(url):
 
 
 @contextmanager
-def _external_vhost(url):
+def _external_vhost(url, api):
     """AMQP cannot create a virtual host, so a broker that runs elsewhere needs its management API."""
-    api = os.environ.get("ESRBRIDGE_TEST_BROKER_API", f"http://{url.host}:15672")
     name = _make_vhost_name()
     with httpx2.Client(base_url=api, auth=(url.user or "guest", url.password or "guest"), timeout=60) as client:
         try:
