@@ -17,7 +17,7 @@ from typing import Any, Final
 
 import pytest
 import uvicorn
-from playwright.sync_api import Browser, sync_playwright
+from playwright.sync_api import Browser, expect, sync_playwright
 
 from esrbridge.local.processes import free_ports
 from services.console.web.app import provider_of
@@ -25,10 +25,11 @@ from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
 from tests.service.console.web.rig import Web, web
 from tests.support.prerequisites import require_program
-from tests.support.waiting import wait_for_port
+from tests.support.waiting import TIMEOUT_SECONDS, wait_for_port
 
 HERE: Final = Path(__file__).parent
-SECONDS: Final = 60
+
+expect.set_options(timeout=1000 * TIMEOUT_SECONDS)  # the default of 5 seconds is too short on a busy machine
 
 
 @pytest.fixture(scope="session")
@@ -77,7 +78,7 @@ class Served:
 
     def do(self, work: Coroutine[Any, Any, Any]) -> Any:
         """Do something on the console's side."""
-        return asyncio.run_coroutine_threadsafe(work, self.loop).result(SECONDS)
+        return asyncio.run_coroutine_threadsafe(work, self.loop).result(TIMEOUT_SECONDS)
 
 
 Serve = Callable[[Callable[[str], ConsoleSettings] | None], Served]
@@ -131,7 +132,7 @@ def serving(
 
     thread = threading.Thread(target=run)
     thread.start()
-    ready.wait(SECONDS)
+    ready.wait(TIMEOUT_SECONDS)
     try:
         assert not failed
         wait_for_port(port)
@@ -139,7 +140,7 @@ def serving(
     finally:
         if server:
             server[0].should_exit = True
-        thread.join(SECONDS)
+        thread.join(TIMEOUT_SECONDS)
 
 
 def free_port() -> int:

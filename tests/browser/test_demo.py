@@ -4,11 +4,13 @@ import re
 from collections import Counter
 from collections.abc import Iterator
 
+import httpx2
 import pytest
 from playwright.sync_api import Browser, expect
 
 from tests.browser.demonstration import demonstrated, enter
 from tests.browser.looking import open_page
+from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
 VALUE = re.compile(r"(?<=/)[^/?]*\d[^/?]*|(?<==)[^&]*")
 """What differs between addresses of one kind of page: ids, numbers and what is chosen."""
@@ -64,10 +66,10 @@ def test_a_record_that_is_mended_on_a_page_is_applied_and_its_case_closes(
         page.fill("#edit-why", "typing error")
         page.get_by_role("button", name="Change and replay").click()
         expect(page.get_by_text("The record was changed and sent.")).to_be_visible()
-        letter = page.url
-        for _ in range(60):
-            page.goto(letter)
-            if page.get_by_text("Resolved", exact=True).count():
-                break
-            page.wait_for_timeout(500)
+        # Playwright's objects belong to this thread, so the wait polls with the session's cookies.
+        cookies = {cookie["name"]: cookie["value"] for cookie in page.context.cookies()}
+        dead_letter_url = page.url
+        with httpx2.Client(cookies=cookies, trust_env=False, timeout=TIMEOUT_SECONDS) as client:
+            eventually_sync(lambda: ">Resolved<" in client.get(dead_letter_url).raise_for_status().text)
+        page.goto(dead_letter_url)
         expect(page.get_by_text("Resolved", exact=True)).to_be_visible()

@@ -25,7 +25,7 @@ from shared.db.migrate import migrate_at
 from shared.db.releases import SERVICES
 from tests.e2e import story
 from tests.support.databases import tune_for_tests
-from tests.support.waiting import eventually
+from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 TOKEN = "a-token-of-this-test-only"
 DEADLINE = 90.0
@@ -44,7 +44,7 @@ class Stack:
     cluster: Path
     processes: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict)
     client: httpx2.Client = field(
-        default_factory=lambda: httpx2.Client(headers={"Authorization": f"Bearer {TOKEN}"}, timeout=10)
+        default_factory=lambda: httpx2.Client(headers={"Authorization": f"Bearer {TOKEN}"}, timeout=TIMEOUT_SECONDS)
     )
 
     def start(self, name: str) -> None:

@@ -18,7 +18,7 @@ from sandbox.products import KNOWN, furnished_moodle, furnished_totara
 from sandbox.totara import http as totara_http
 from tests.e2e import feed
 from tests.e2e.trusts import Trust, later, open_trust
-from tests.support.waiting import eventually_sync
+from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
 VPD = "999"
 FERN, ROWAN = 9_000_001, 9_000_002
@@ -51,7 +51,7 @@ def served(app: Any) -> Iterator[str]:
         yield f"http://127.0.0.1:{listener.getsockname()[1]}"
     finally:
         server.should_exit = True
-        thread.join(10)
+        thread.join(TIMEOUT_SECONDS)
         listener.close()
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from esrbridge.local.processes import free_ports
 from shared.config.accounts import DirectorySettings
 from tests.support.prerequisites import require_program
-from tests.support.waiting import wait_for_port
+from tests.support.waiting import TIMEOUT_SECONDS, wait_for_port
 
 BASE = "ou=people,dc=trust,dc=example"
 BIND = "cn=reader,dc=trust,dc=example"
@@ -85,7 +85,7 @@ def directory_server(folder: Path, certificate: Path, people: Mapping[str, str])
         yield server
     finally:
         process.send_signal(signal.SIGTERM)
-        process.wait(10)
+        process.wait(TIMEOUT_SECONDS)
 
 
 def _entries(people: Mapping[str, str]) -> str:

@@ -24,6 +24,7 @@ from esrbridge.local.rabbitmq import find_server
 from esrbridge.local.rabbitmq_node import running_node
 from shared.errors import BackendUnavailableError
 from tests.support.brokers import require_installed_rabbitmq
+from tests.support.waiting import TIMEOUT_SECONDS
 
 # Starts a backend, does something with it, says so, and then waits to be killed.
 POSTGRES_OWNER = """
@@ -228,14 +229,14 @@ async def test_a_persistent_message_in_a_quorum_queue_survives_the_killing_of_th
         channel = await connection.channel(publisher_confirms=True)
         await channel.declare_queue("kept", durable=True, arguments={"x-queue-type": "quorum"})
         message = aio_pika.Message(b"line 7", delivery_mode=aio_pika.DeliveryMode.PERSISTENT)
-        await channel.default_exchange.publish(message, "kept", timeout=10)
+        await channel.default_exchange.publish(message, "kept", timeout=TIMEOUT_SECONDS)
     await asyncio.to_thread(running.kill)
     with pytest.raises(ConnectionError):
         await aio_pika.connect(running.url)
     await asyncio.to_thread(running.restart)
     async with await aio_pika.connect(running.url) as connection:
         queue = await (await connection.channel()).get_queue("kept")
-        found = await queue.get(timeout=10)
+        found = await queue.get(timeout=TIMEOUT_SECONDS)
         assert found.body == b"line 7"
         await found.ack()
 
@@ -416,7 +417,7 @@ def test_a_process_that_ignores_the_first_signal_is_killed() -> None:
             assert stubborn.stdout is not None
             assert stubborn.stdout.readline() == "ready\n"
             end_process(stubborn.pid, "echo ready", (signal.SIGTERM,), seconds=0.3)
-            assert stubborn.wait(5) == -signal.SIGKILL
+            assert stubborn.wait(TIMEOUT_SECONDS) == -signal.SIGKILL
         finally:
             stubborn.kill()
 

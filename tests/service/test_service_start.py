@@ -17,7 +17,7 @@ from esrbridge.embedded import as_role
 from esrbridge.local.processes import free_ports
 from shared.db.releases import SERVICES
 from shared.service.runtime import serve
-from tests.support.waiting import eventually_sync
+from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
 Start = Callable[..., str]
 
@@ -142,7 +142,7 @@ def test_a_service_runs_until_it_is_told_to_stop_and_then_ends_in_order(
 
 def ready(port: int) -> bool:
     try:
-        return httpx2.get(f"http://127.0.0.1:{port}/health/ready", timeout=5).status_code == 200
+        return httpx2.get(f"http://127.0.0.1:{port}/health/ready", timeout=TIMEOUT_SECONDS).status_code == 200
     except httpx2.TransportError:
         return False
 

@@ -15,7 +15,7 @@ from esrbridge.local.processes import free_ports
 from esrbridge.local.wheel import let_through, server_account
 from tests.integration.transport.servers import make_authority
 from tests.support.prerequisites import require_program
-from tests.support.waiting import wait_for_port
+from tests.support.waiting import TIMEOUT_SECONDS, wait_for_port
 
 _CONFIG = """
 [databases]
@@ -68,7 +68,7 @@ def pgbouncer(folder: Path, url: str, *, mode: str = "session", pool: int = 20, 
         yield behind.set(host="localhost", port=listen).render_as_string(hide_password=False)
     finally:
         process.send_signal(signal.SIGTERM)
-        process.wait(10)
+        process.wait(TIMEOUT_SECONDS)
 
 
 def _as_account(account: str | None) -> dict[str, Any]:

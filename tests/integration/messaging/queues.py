@@ -11,8 +11,8 @@ from shared.messaging.topology import DEAD, EVENTS, Binding, Queue, Topology
 from tests.support.waiting import eventually
 
 LENGTH = 2_500
-SOON = 10.0
-"""Seconds in which anything here must have happened; a test that hangs fails."""
+SOON = 25.0
+"""Seconds after which a wait fails. Less than the client's own timeout of 30, which would otherwise hide a hang."""
 QUIET = 0.3
 """Seconds of silence that count as nothing coming."""
 

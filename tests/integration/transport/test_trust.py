@@ -21,6 +21,7 @@ from shared.errors import (
 )
 from shared.transport.remote import make_remote
 from tests.integration.transport.servers import PASSWORD, Server, ftps, make_authority, make_key, openssh
+from tests.support.waiting import TIMEOUT_SECONDS
 
 
 @pytest.fixture(scope="module")
@@ -303,7 +304,7 @@ async def pretending(talk: Talk, folder: Path) -> AsyncIterator[Connection]:
         user="trust",
         password_file=secret(folder, PASSWORD),
     )
-    await asyncio.wait_for(ended.wait(), 10)
+    await asyncio.wait_for(ended.wait(), TIMEOUT_SECONDS)
     server.close()
 
 

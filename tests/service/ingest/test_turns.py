@@ -31,9 +31,9 @@ from shared.esr.faults import Fault, FileCode, RecordCode
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import BUNDLES, DEAD, RECORDS
+from tests.support.waiting import TIMEOUT_SECONDS
 
 CLAIM = 60.0
-SOON = 10.0
 QUIET = 0.2
 
 
@@ -57,7 +57,7 @@ class Broker(MemoryBroker):
 
     async def has_begun(self, batches: int) -> None:
         """Wait until so many batches have come, confirmed or not."""
-        async with asyncio.timeout(SOON), self._changed:
+        async with asyncio.timeout(TIMEOUT_SECONDS), self._changed:
             await self._changed.wait_for(lambda: self.begun >= batches)
 
     async def publish(self, messages: Sequence[Message]) -> None:
@@ -217,7 +217,7 @@ async def test_reading_goes_on_while_the_broker_confirms_but_only_so_far(ingest:
     assert ingest.broker.begun == AHEAD + 1
     assert ingest.source.read["A"] <= (AHEAD + 2) * STEP
     ingest.broker.open.set()
-    assert await asyncio.wait_for(turn, SOON) == TURN
+    assert await asyncio.wait_for(turn, TIMEOUT_SECONDS) == TURN
 
 
 async def test_nothing_is_noted_before_the_broker_has_confirmed(ingest: Ingest) -> None:
@@ -278,7 +278,7 @@ async def test_a_turn_that_is_cancelled_notes_nothing_leaves_nothing_running_and
     await ingest.broker.has_begun(1)
     turn.cancel()
     with suppress(asyncio.CancelledError):
-        await asyncio.wait_for(turn, SOON)
+        await asyncio.wait_for(turn, TIMEOUT_SECONDS)
     assert turn.cancelled()
     assert asyncio.all_tasks() <= before
     row = await ingest.file("A")
@@ -310,13 +310,13 @@ async def test_a_file_for_which_nobody_waits_goes_on_and_its_place_is_noted_mean
 
     ingest.broker.publish = hold_the_second_turn  # type: ignore[method-assign]
     going = asyncio.create_task(ingest.splitter().run())
-    await asyncio.wait_for(reached.wait(), SOON)
+    await asyncio.wait_for(reached.wait(), TIMEOUT_SECONDS)
     row = await ingest.file("A")
     assert (row.status, row.position) == ("splitting", TURN - AHEAD * STEP)
     assert row.claimed_until > datetime.now().astimezone()
     assert await ingest.splitter().run() == 0, "a replica leaves the file to who is at it"
     held.set()
-    assert await asyncio.wait_for(going, SOON) == TURN + 2 * STEP
+    assert await asyncio.wait_for(going, TIMEOUT_SECONDS) == TURN + 2 * STEP
     assert sorted(ingest.sent()) == list(range(1, TURN + 2 * STEP + 1))
 
 

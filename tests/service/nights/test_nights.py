@@ -21,7 +21,7 @@ from shared.errors import DecisionError, StorageUnavailableError
 from shared.nights.duties import Night
 from shared.nights.store import NightStore
 from tests.service.nights.rig import MORNING, VPD, Rig, Worker, at, each, evening, replica, trust
-from tests.support.waiting import eventually
+from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 DAY = date(2026, 3, 2)
 
@@ -171,7 +171,7 @@ async def test_of_two_replicas_one_runs_a_step_and_the_other_leaves_it(
         clock.set(at("2026-03-02T18:00"))
         worker.gate = asyncio.Event()
         first_run = asyncio.create_task(rig.nights.run())
-        await asyncio.wait_for(worker.begun.wait(), 10)
+        await asyncio.wait_for(worker.begun.wait(), TIMEOUT_SECONDS)
         assert await rig.states() == {"03-02": "running", "03-03": "due"}
         assert await second.nights.run() == 0
         worker.gate.set()
@@ -224,7 +224,7 @@ async def test_a_run_that_is_cancelled_in_the_middle_is_taken_over(
     clock.set(at("2026-03-02T18:00"))
     worker.gate = asyncio.Event()
     running = asyncio.create_task(rig.nights.run())
-    await asyncio.wait_for(worker.begun.wait(), 10)
+    await asyncio.wait_for(worker.begun.wait(), TIMEOUT_SECONDS)
     running.cancel()
     with pytest.raises(asyncio.CancelledError):
         await running
@@ -305,7 +305,7 @@ async def test_a_replica_whose_connection_is_gone_does_not_note_what_another_has
     clock.set(at("2026-03-02T18:00"))
     worker.gate = asyncio.Event()
     running = asyncio.create_task(rig.nights.run())
-    await asyncio.wait_for(worker.begun.wait(), 10)
+    await asyncio.wait_for(worker.begun.wait(), TIMEOUT_SECONDS)
     await _cut(database)
     successor = Worker(ran=[(VPD, DAY, False)])
     async with another(successor) as second:
@@ -522,7 +522,7 @@ async def test_a_step_that_is_being_run_is_not_run_by_hand_at_the_same_time(
     clock.set(at("2026-03-02T18:00"))
     worker.gate = asyncio.Event()
     running = asyncio.create_task(rig.nights.run())
-    await asyncio.wait_for(worker.begun.wait(), 10)
+    await asyncio.wait_for(worker.begun.wait(), TIMEOUT_SECONDS)
     async with another(Worker()) as second:
         with pytest.raises(DecisionError, match="being run just now"):
             await second.nights.again(VPD, "evening", DAY, "a.nother", "in a hurry")

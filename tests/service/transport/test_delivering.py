@@ -15,7 +15,7 @@ from shared.transport.rounds import Pace
 from tests.integration.transport.servers import SERVERS, Cable, Server, openssh
 from tests.service.transport.conftest import BIG, Deliver, Now, Open, all_of, carried, config, names, put, without, work
 from tests.support.disks import small_disk
-from tests.support.waiting import eventually
+from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 
 async def test_a_file_is_delivered_once_under_its_own_name_and_stays_here(
@@ -228,7 +228,7 @@ async def test_whoever_collects_a_file_the_moment_it_arrives_gets_it_once(
 
     collecting = asyncio.create_task(collect())
     await all_of(job)
-    await asyncio.wait_for(collecting, 10)
+    await asyncio.wait_for(collecting, TIMEOUT_SECONDS)
     await all_of(deliverer(ssh.connection(vpd)))
     assert sorted(collected) == [f"{number:03d}.DAT" for number in range(30)]
     assert names(there) == []

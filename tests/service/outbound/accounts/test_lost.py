@@ -11,6 +11,7 @@ from shared import events
 from tests.service.outbound.accounts.test_links import FERN, Open, already, bench, keys, waiting
 from tests.service.outbound.bench import OutboundBench, somebody
 from tests.service.outbound.test_learning_withdrawn import achieved, states
+from tests.support.waiting import TIMEOUT_SECONDS
 
 __all__ = ["bench"]
 
@@ -118,6 +119,6 @@ async def test_an_account_that_stays_unfindable_is_asked_about_and_keeps_no_run_
         already(outbound.lms)
         await outbound.night(FERN)
         monkeypatch.setattr(SandboxDriver, "update_account", nobody)
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(TIMEOUT_SECONDS):
             await outbound.night(somebody(revision=2, last_name="Renamed", ni_number="QQ123456A"))
         assert [one["reason"] for one in await waiting(outbound)] == ["account-gone"]

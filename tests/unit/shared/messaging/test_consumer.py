@@ -24,6 +24,7 @@ from shared.messaging.consumer import (
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import RECORDS
+from tests.support.waiting import TIMEOUT_SECONDS
 
 QUEUE = "people.records"
 
@@ -118,7 +119,7 @@ async def run_until_empty(consumer: Consumer, broker: TinyBroker) -> None:
     running = asyncio.create_task(consumer.run())
     emptied = asyncio.create_task(broker.empty.wait())
     try:
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(TIMEOUT_SECONDS):
             await asyncio.wait([running, emptied], return_when=asyncio.FIRST_COMPLETED)
         if running.done():
             await running
@@ -358,13 +359,13 @@ async def test_each_lane_has_a_batch_in_hand_and_what_they_handled_is_counted_to
 
     async def handle(batch: Sequence[Message]) -> None:
         assert len(batch) == 1
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(TIMEOUT_SECONDS):
             await both.wait()  # passes only when two batches are in hand
 
     consumer = Consumer(await memory_with(6), QUEUE, handle, Service().give_up, batch=1, lanes=2)
     consumer.after = rounds.release
     running = asyncio.create_task(consumer.run())
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(TIMEOUT_SECONDS):
         for _ in range(6):
             await rounds.acquire()
     running.cancel()
@@ -388,7 +389,7 @@ async def test_a_lane_that_ends_for_good_ends_the_others_too() -> None:
 
     consumer = Consumer(await memory_with(2), QUEUE, handle, service.give_up, batch=1, lanes=2)
     with pytest.raises(KeyError, match="dead letters"):
-        await asyncio.wait_for(consumer.run(), 10)
+        await asyncio.wait_for(consumer.run(), TIMEOUT_SECONDS)
     assert stopped.is_set()
 
 

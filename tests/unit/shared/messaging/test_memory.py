@@ -10,6 +10,7 @@ from shared.errors import BrokerRefusedError, BrokerUnavailableError, Unroutable
 from shared.messaging.memory import Chaos, MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import DEAD, EVENTS, Binding, Queue, Topology
+from tests.support.waiting import TIMEOUT_SECONDS
 
 SMALL = Topology(
     exchanges=(EVENTS,),
@@ -41,7 +42,7 @@ async def run(chaos: Chaos | None, number: int = 20) -> list[str]:
     seen: list[str] = []
     task = asyncio.create_task(consume(broker, seen))
     await broker.publish([message(one) for one in range(number)])
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(TIMEOUT_SECONDS):
         await broker.idle()
     task.cancel()
     await asyncio.gather(task, return_exceptions=True)
@@ -87,7 +88,7 @@ async def test_a_mishap_that_is_switched_off_uses_up_no_dice() -> None:
 
 async def test_an_idle_broker_is_known_at_once() -> None:
     broker = await started()
-    async with asyncio.timeout(5):
+    async with asyncio.timeout(TIMEOUT_SECONDS):
         await broker.idle()
 
 
@@ -102,7 +103,7 @@ async def test_a_broker_is_not_idle_before_what_was_handed_out_is_acknowledged()
         assert not idle.done()
         await subscription.ack()
         following = asyncio.create_task(subscription.next(5, 0))
-        async with asyncio.timeout(5):
+        async with asyncio.timeout(TIMEOUT_SECONDS):
             await idle
         following.cancel()
         await asyncio.gather(following, return_exceptions=True)
@@ -121,7 +122,7 @@ async def test_work_that_makes_more_work_is_waited_for() -> None:
 
     tasks = [asyncio.create_task(relay()), asyncio.create_task(consume(broker, seen))]
     await broker.publish([message(number, "x.two") for number in range(5)])
-    async with asyncio.timeout(5):
+    async with asyncio.timeout(TIMEOUT_SECONDS):
         await broker.idle()
     for task in tasks:
         task.cancel()

@@ -18,9 +18,8 @@ from shared.messaging.topology import RECORDS
 from shared.metrics.registry import Metrics
 from shared.service.component import Component, Job
 from shared.service.loops import GLANCE, IDLE_MOST, IDLE_SHARE, SELDOM, Loops
-from tests.support.waiting import eventually
+from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
-SOON = 10.0
 LONG = 3600.0
 QUEUE = "people.records"
 
@@ -46,7 +45,7 @@ def counted(results: Sequence[int] = ()) -> tuple[Callable[[], Awaitable[int]], 
         return left.pop(0) if left else 0
 
     async def ran(number: int) -> None:
-        async with asyncio.timeout(SOON), changed:
+        async with asyncio.timeout(TIMEOUT_SECONDS), changed:
             await changed.wait_for(lambda: times >= number)
 
     return run, ran
@@ -75,7 +74,7 @@ async def test_a_consumer_that_is_told_to_end_has_time_to_take_its_leave() -> No
 
     consumer: Any = SimpleNamespace(queue=QUEUE, run=run, lanes=(Progress(QUEUE),))
     async with Loops(component(consumers=[consumer]), every=LONG).running():
-        async with asyncio.timeout(SOON):
+        async with asyncio.timeout(TIMEOUT_SECONDS):
             while not said:  # noqa: ASYNC110 - the consumer says it
                 await asyncio.sleep(0)
     assert said == ["here", "gone"]
@@ -104,7 +103,7 @@ async def test_an_end_that_is_cut_short_leaves_nobody_at_work() -> None:
     await asyncio.wait([life], timeout=5 * GLANCE)
     assert said == ["at work"]
     life.cancel()
-    await asyncio.wait([life], timeout=SOON)
+    await asyncio.wait([life], timeout=TIMEOUT_SECONDS)
     assert said == ["at work", "ended", "left"]
 
 
@@ -123,7 +122,7 @@ async def test_what_jobs_hold_is_let_go_of_once_they_have_ended() -> None:
 
     loops = Loops(replace(component(Job("one", work)), leave=leave), every=LONG)
     async with loops.running():
-        async with asyncio.timeout(SOON):
+        async with asyncio.timeout(TIMEOUT_SECONDS):
             while not said:  # noqa: ASYNC110 - the job says it
                 await asyncio.sleep(0)
     assert said == ["at work", "done", "left"]
@@ -217,7 +216,7 @@ async def test_a_job_for_what_only_time_brings_rests_longer(clock) -> None:
 @pytest.mark.parametrize("steps", range(5))
 async def test_a_loop_that_is_woken_as_it_is_told_to_end_ends(steps: int) -> None:
     loops = Loops(component(Job("prompt", nothing, prompt=True)), every=LONG)
-    async with asyncio.timeout(5):
+    async with asyncio.timeout(TIMEOUT_SECONDS):
         async with loops.running():
             await asyncio.sleep(0.05)
             loops.wake()

@@ -7,6 +7,7 @@ import uvicorn
 
 from shared.service import server
 from shared.service.server import Server
+from tests.support.waiting import TIMEOUT_SECONDS
 
 
 async def test_a_signal_wakes_the_server(monkeypatch) -> None:
@@ -15,12 +16,12 @@ async def test_a_signal_wakes_the_server(monkeypatch) -> None:
     serving = asyncio.create_task(one.main_loop())
     assert not (await asyncio.wait([serving], timeout=0.05))[0]
     one.handle_exit(signal.SIGTERM, None)
-    async with asyncio.timeout(5):
+    async with asyncio.timeout(TIMEOUT_SECONDS):
         await serving
 
 
 async def test_a_signal_that_comes_before_it_serves_is_not_forgotten() -> None:
     one = Server(uvicorn.Config(lambda: None))
     one.handle_exit(signal.SIGTERM, None)
-    async with asyncio.timeout(5):
+    async with asyncio.timeout(TIMEOUT_SECONDS):
         await one.main_loop()

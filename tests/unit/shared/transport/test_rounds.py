@@ -19,6 +19,7 @@ from shared.errors import (
 )
 from shared.metrics.registry import Metrics
 from shared.transport.rounds import Done, Line, Pace, Rounds
+from tests.support.waiting import TIMEOUT_SECONDS
 
 ONE, TWO, THREE = (Line(f"99{number}", "esr", f"host{number}:22") for number in (1, 2, 3))
 
@@ -160,7 +161,7 @@ async def test_one_that_hangs_keeps_nobody_waiting_and_its_work_counts_when_it_e
     for _ in range(3):
         world.now += 1
         assert await rounds.run() == 2 + 1
-    assert await asyncio.wait_for(rounds.run(), 5) == 1
+    assert await asyncio.wait_for(rounds.run(), TIMEOUT_SECONDS) == 1
     assert world.visited == ["991", "992", "992", "992", "992"]
     world.go_on.set()
     assert await rounds.run() == 5
