@@ -10,11 +10,14 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from importlib.util import find_spec
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
 from esrbridge.local.processes import free_ports, wait_until
 from shared.errors import BackendUnavailableError
+
+if TYPE_CHECKING:
+    from testcontainers.core.docker_client import DockerClient
 
 #: Seconds within which an engine on this machine answers a ping; one that is slower would not serve tests either.
 PING_SECONDS = 1.0
@@ -85,6 +88,17 @@ class RunningContainer:
             )
 
 
+def choose_interface(client: "DockerClient") -> str:
+    """Return the IP address on which to publish a port: loopback if this process can reach that, else "" for all."""
+    from testcontainers.core.config import ConnectionMode  # noqa: PLC0415
+
+    is_local = client.get_connection_mode() is ConnectionMode.docker_host and client.host() in {
+        "localhost",
+        "127.0.0.1",
+    }
+    return "127.0.0.1" if is_local else ""
+
+
 @contextmanager
 def container(
     image: str, port: int, env: dict[str, str], ready: Callable[[str, int], bool]
@@ -101,8 +115,10 @@ def container(
     # RuntimeError is the root of what testcontainers itself raises.
     failures = (DockerException, RequestException, OSError, RuntimeError)
     try:
-        # A port that Docker chose would change when the container restarts.
-        running = DockerContainer(image, env=env).with_bind_ports(port, free_ports(1)[0])
+        running = DockerContainer(image, env=env)
+        # A port that Docker chose would change when the container restarts. with_bind_ports() takes no interface.
+        binding: Any = (choose_interface(running.get_docker_client()), free_ports(1)[0])
+        running.ports[f"{port}/tcp"] = binding
     except failures as error:
         raise ContainerError(f"The Docker engine did not answer: {type(error).__name__}.") from error
     try:

@@ -8,7 +8,7 @@ import socket
 import subprocess
 import time
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from shared.errors import BackendUnavailableError
@@ -19,23 +19,36 @@ PORTS = range(20_000, 32_000)
 
 
 def free_ports(count: int) -> list[int]:
-    """Return ``count`` different TCP ports nobody listens on at 127.0.0.1 at this moment.
+    """Return ``count`` different unused TCP ports of 127.0.0.1, each reserved for the server that is to listen on it.
 
     Raises ``BackendUnavailableError`` when no free port turns up in a thousand tries.
     """
-    found: list[int] = []
-    with ExitStack() as held:
-        for _ in range(1000):
-            if len(found) == count:
-                return found
-            probe = held.enter_context(socket.socket())
-            port = PORTS.start + secrets.randbelow(len(PORTS))
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue  # taken: try another
-            found.append(port)
+    ports: list[int] = []
+    for _ in range(1000):
+        if len(ports) == count:
+            return ports
+        port = secrets.choice(PORTS)
+        if _reserve_port(port):
+            ports.append(port)
     raise BackendUnavailableError(f"No free TCP port between {PORTS.start} and {PORTS.stop} on 127.0.0.1.")
+
+
+def _reserve_port(port: int) -> bool:
+    """Leave an unused port in the state TIME_WAIT; return False if it is in use or reserved.
+
+    A server needs seconds to start, in which another process could choose the same port. While the state lasts (a
+    minute on Linux), only a socket with SO_REUSEADDR can bind the port: servers set that option, this check does not.
+    """
+    with socket.socket() as listener:
+        try:
+            listener.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # Linux requires it of the old socket too
+        listener.listen()
+        with socket.create_connection(("127.0.0.1", port)):
+            listener.accept()[0].close()  # the end that closes first enters TIME_WAIT
+    return True
 
 
 def wait_until(ready: Callable[[], bool], seconds: float, pause: float = 0.05) -> bool:

@@ -11,20 +11,22 @@ import tempfile
 import threading
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 
 import aio_pika
 import asyncpg
 import pytest
+from testcontainers.core.config import ConnectionMode
 
 from esrbridge.local import LocalRabbitMQ, postgres, rabbitmq
 from esrbridge.local.apt import install_rabbitmq
-from esrbridge.local.docker import ContainerError, container, engine_answers
+from esrbridge.local.docker import ContainerError, choose_interface, container, engine_answers
 from esrbridge.local.processes import command_line, end_process, free_ports, read_pid, wait_until
 from esrbridge.local.rabbitmq import find_server
 from esrbridge.local.rabbitmq_node import running_node
 from shared.errors import BackendUnavailableError
 from tests.support.brokers import require_installed_rabbitmq
-from tests.support.waiting import TIMEOUT_SECONDS
+from tests.support.waiting import TIMEOUT_SECONDS, is_listening
 
 # Starts a backend, does something with it, says so, and then waits to be killed.
 POSTGRES_OWNER = """
@@ -343,7 +345,7 @@ def test_the_foreground_command_prints_exports_and_stops_postgres_when_told_to(t
             database, broker_line = process.stdout.readline(), process.stdout.readline()
             server = postmaster(tmp_path / "postgres")
             process.terminate()
-            assert process.wait(30) == 0
+            assert process.wait(TIMEOUT_SECONDS) == 0
         finally:
             process.kill()
     assert database.startswith("export ESRBRIDGE_ADMIN_DATABASE_URL=postgresql://postgres:")
@@ -386,6 +388,18 @@ def test_a_container_without_an_engine_is_an_error_of_its_own() -> None:
     gc.collect()
 
 
+@pytest.mark.parametrize(
+    ("mode", "host", "interface"),
+    [
+        (ConnectionMode.docker_host, "localhost", "127.0.0.1"),
+        (ConnectionMode.docker_host, "engine.example", ""),
+        (ConnectionMode.gateway_ip, "localhost", ""),
+    ],
+)
+def test_a_container_is_published_on_loopback_unless_its_engine_is_elsewhere(mode, host, interface) -> None:
+    assert choose_interface(SimpleNamespace(get_connection_mode=lambda: mode, host=lambda: host)) == interface
+
+
 # --- the helpers ------------------------------------------------------------------------------------------------
 
 
@@ -426,6 +440,15 @@ def test_free_ports_are_different_and_outside_the_range_for_outgoing_connections
     ports = free_ports(50)
     assert len(set(ports)) == 50
     assert all(20_000 <= port < 32_000 for port in ports)
+
+
+def test_a_port_is_not_given_out_twice_while_its_server_starts(monkeypatch: pytest.MonkeyPatch) -> None:
+    [port] = free_ports(1)
+    monkeypatch.setattr("esrbridge.local.processes.PORTS", range(port, port + 1))
+    with pytest.raises(BackendUnavailableError, match="No free TCP port"):
+        free_ports(1)
+    with socket.create_server(("127.0.0.1", port)):
+        assert is_listening(port)
 
 
 def test_waiting_ends_at_the_deadline() -> None:
