@@ -58,7 +58,7 @@ def test_a_plan_from_choosing_records_to_its_end_with_the_keyboard(browser: Brow
         expect(page.get_by_text("The plan has started.")).to_be_visible()
         tab_to(page, "#updates")
         console.do(run(console.site))
-        expect(page.locator("#run-progress")).to_have_text("2 of 2 records had their turn", timeout=20_000)
+        expect(page.locator("#run-progress")).to_have_text("2 of 2 records had their turn")
         expect(page.locator("#letters")).to_contain_text("Sent, not known yet whether it was applied")
         expect(page.locator("#updates")).to_be_focused()
         seen.at("run-running")

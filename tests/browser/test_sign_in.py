@@ -11,7 +11,7 @@ from shared.config.console import ConsoleSettings, Grant, SignIn
 from tests.browser.conftest import HERE, Served, free_port, serving
 from tests.browser.looking import looking
 from tests.support.prerequisites import require_program
-from tests.support.waiting import wait_for_port
+from tests.support.waiting import TIMEOUT_SECONDS, wait_for_port
 
 SECRET = "a secret of the tests"
 
@@ -30,7 +30,7 @@ def provider(node_modules: Path) -> Iterator[tuple[str, int]]:
         yield f"http://127.0.0.1:{port}", console
     finally:
         process.terminate()
-        process.wait(20)
+        process.wait(TIMEOUT_SECONDS)
 
 
 @pytest.fixture

@@ -15,6 +15,7 @@ from shared.config.console import ServiceAddresses
 from shared.errors import LmsUnavailableError
 from shared.lms.moodle.call import MoodleCall
 from tests.integration.transport.servers import LOOPBACK, Authority, make_authority
+from tests.support.waiting import TIMEOUT_SECONDS
 
 TOKEN = "canary-token-4711"
 
@@ -37,7 +38,7 @@ async def lms(certificate: Path) -> AsyncIterator[tuple[str, list[bytes]]]:
 
 
 async def ask(url: str) -> object:
-    call = MoodleCall(url, lambda: TOKEN, timeout=5, variables=50, transport=httpx2.AsyncHTTPTransport())
+    call = MoodleCall(url, lambda: TOKEN, timeout=TIMEOUT_SECONDS, variables=50, transport=httpx2.AsyncHTTPTransport())
     try:
         return await call.ask("core_webservice_get_site_info")
     finally:

@@ -1,10 +1,10 @@
 """How much a statement reads, as its plan tells."""
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Awaitable, Iterator, Mapping
 from typing import Any
 
-from sqlalchemy import Executable, TextClause, text
+from sqlalchemy import Executable, TextClause, event, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 
@@ -33,6 +33,20 @@ async def most_rows(connection: AsyncConnection, statement: TextClause, said: Ma
     """Run a statement; return how many rows that part of it read which read most."""
     plan = await connection.scalar(text(f"EXPLAIN (ANALYZE, FORMAT JSON) {statement.text}"), said)
     return _most(plan)
+
+
+async def measure_queries(connection: AsyncConnection, action: Awaitable[object]) -> list[float]:
+    """Await an action, then return ``most_rows`` for each ``WITH`` query that it ran on the connection."""
+    queries = []
+
+    def record(_connection, statement, _many, parameters, _options):
+        if isinstance(statement, TextClause) and statement.text.lstrip().startswith("WITH"):
+            queries.append((statement, parameters))
+
+    event.listen(connection.sync_connection, "before_execute", record)
+    await action
+    event.remove(connection.sync_connection, "before_execute", record)
+    return [await most_rows(connection, statement, parameters) for statement, parameters in queries]
 
 
 async def never_analysed(connection: AsyncConnection, *tables: str) -> None:

@@ -26,7 +26,7 @@ from tests.integration.db.pgbouncer import pgbouncer
 from tests.service.conftest import Serve
 from tests.service.console.dead_letters.rig import NOON, QUEUE, VPD, record
 from tests.service.test_service_apis import series
-from tests.support.waiting import eventually
+from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 
 @dataclass(slots=True)
@@ -209,6 +209,6 @@ async def test_a_batch_in_which_one_key_stands_twice_is_parted_and_does_not_wait
         raise error
 
     consumer = Consumer(people.broker, QUEUE, store, give_up)
-    async with asyncio.timeout(20):
+    async with asyncio.timeout(TIMEOUT_SECONDS):
         await consumer.settle([record(2, "Sample"), record(3, "Sample")], consumer.lanes[0])
     assert stored == [2, 3]

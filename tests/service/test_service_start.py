@@ -131,7 +131,7 @@ def test_a_service_runs_until_it_is_told_to_stop_and_then_ends_in_order(
             summary = httpx2.get(f"http://127.0.0.1:{port}/v1/trusts/991/people/summary", headers=headers)
             assert summary.status_code == 200, summary.text
             process.terminate()
-            _, log = process.communicate(timeout=30)
+            _, log = process.communicate(timeout=TIMEOUT_SECONDS)
         finally:
             process.kill()
     assert process.returncode in {0, -signal.SIGTERM}

@@ -16,8 +16,7 @@ from shared.db.engine import make_engine
 from shared.db.migrate import migrate
 from shared.db.releases import SERVICES, newest
 from shared.errors import DatabaseBusyError
-
-LONG = 60
+from tests.support.waiting import TIMEOUT_SECONDS
 
 
 @pytest.fixture
@@ -35,14 +34,14 @@ async def test_migrating_with_nothing_to_do_waits_for_no_table(
             tables = await work.scalars(text("SELECT tablename FROM pg_tables WHERE schemaname = :it"), {"it": service})
             for table in tables.all():
                 await work.execute(text(f"LOCK TABLE {service}.{table} IN ROW EXCLUSIVE MODE"))
-        async with asyncio.timeout(LONG):
+        async with asyncio.timeout(TIMEOUT_SECONDS):
             await migrate(engine, passwords)
 
 
 async def waiting_change(connection: AsyncConnection) -> None:
     """Wait until somebody wants a table for itself and cannot have it."""
     wanted = text("SELECT count(*) FROM pg_locks WHERE NOT granted AND mode = 'AccessExclusiveLock'")
-    async with asyncio.timeout(LONG):
+    async with asyncio.timeout(TIMEOUT_SECONDS):
         while True:
             if await connection.scalar(wanted):
                 return
@@ -58,12 +57,12 @@ async def test_a_change_lets_others_pass_while_somebody_holds_its_table(
         going = asyncio.create_task(migrate(engine, passwords, ["people"]))
         for _ in range(2):  # it tries again
             await waiting_change(other)
-            async with asyncio.timeout(LONG):
+            async with asyncio.timeout(TIMEOUT_SECONDS):
                 await other.execute(text("SELECT count(*) FROM people.facts"))
             await other.rollback()
         assert not going.done()
         await work.rollback()
-        async with asyncio.timeout(LONG):
+        async with asyncio.timeout(TIMEOUT_SECONDS):
             await going
         policies = await other.scalar(text("SELECT count(*) FROM pg_policies WHERE tablename = 'facts'"))
         assert policies == 2 * 2  # of people and competency
@@ -118,7 +117,7 @@ async def test_an_index_is_built_while_others_write_and_one_that_was_broken_off_
     async with engine.connect() as work, engine.connect() as other:
         await work.execute(touch)
         going = asyncio.create_task(migrate(engine, passwords, ["people"]))
-        async with asyncio.timeout(LONG):
+        async with asyncio.timeout(TIMEOUT_SECONDS):
             while True:
                 if await other.scalar(valid) is False:  # it is being built, and waits for the work
                     break
@@ -131,7 +130,7 @@ async def test_an_index_is_built_while_others_write_and_one_that_was_broken_off_
         await work.rollback()
         assert await other.scalar(valid) is False
         await other.rollback()
-        async with asyncio.timeout(LONG):
+        async with asyncio.timeout(TIMEOUT_SECONDS):
             await migrate(engine, passwords, ["people"])
         assert await other.scalar(valid) is True
         assert await other.scalar(text("SELECT version_num FROM people.alembic_version")) == "people_9999"

@@ -1,10 +1,13 @@
 """Queues of a test's own, and patient ways to look at them."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Awaitable, Sequence
+from unittest.mock import patch
 
 import pytest
 
+from shared.errors import BrokerUnavailableError
+from shared.messaging import rabbit_link
 from shared.messaging.broker import Broker, Subscription
 from shared.messaging.message import Message
 from shared.messaging.topology import DEAD, EVENTS, Binding, Queue, Topology
@@ -66,3 +69,9 @@ async def assert_silent(subscription: Subscription) -> None:
 async def depth_becomes(broker: Broker, queue: str, wanted: int) -> None:
     """Wait for a count; a broker may tell of it a moment after the acknowledgement."""
     await eventually(lambda: broker.depth(queue), lambda depth: depth == wanted)
+
+
+async def assert_unavailable(attempt: Awaitable[object]) -> None:
+    """The attempt must fail as retryable instead of hanging. Calls that must succeed keep the full deadline."""
+    with patch.object(rabbit_link, "DEADLINE", 1.0), pytest.raises(BrokerUnavailableError):
+        await asyncio.wait_for(attempt, SOON)

@@ -12,13 +12,13 @@ from pamqp import commands
 from pamqp.base import Frame
 
 from shared.errors import BrokerRefusedError, BrokerUnavailableError, UnroutableError
-from shared.messaging import rabbit_link, rabbitmq
+from shared.messaging import rabbitmq
 from shared.messaging.message import Message
 from shared.messaging.rabbit_publisher import IN_FLIGHT, WINDOW, Publisher
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import Topology
 from tests.integration.faulty_network import Network
-from tests.integration.messaging.queues import QUIET, SOON, depth_becomes, drain, ids, topology
+from tests.integration.messaging.queues import QUIET, SOON, assert_unavailable, depth_becomes, drain, ids, topology
 from tests.integration.messaging.scripted_broker import Answer, ScriptedBroker
 
 FULL = WINDOW * IN_FLIGHT
@@ -164,28 +164,20 @@ async def test_nothing_is_written_while_the_broker_blocks_publishers_and_everyth
         assert len(server.bodies) == 4
 
 
-async def test_a_broker_that_blocks_publishers_for_too_long_counts_as_unavailable(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+async def test_a_broker_that_blocks_publishers_for_too_long_counts_as_unavailable() -> None:
     async with scripted(lambda count: [ack(count)]) as (server, broker):
         await broker.publish(messages(1))
-        monkeypatch.setattr(rabbit_link, "DEADLINE", 0.5)
         server.say(commands.Connection.Blocked("low on disk"), 0)
         await asyncio.sleep(QUIET)
-        with pytest.raises(BrokerUnavailableError):
-            await asyncio.wait_for(broker.publish(messages(3)), SOON)
+        await assert_unavailable(broker.publish(messages(3)))
         server.say(commands.Connection.Unblocked(), 0)
         server.bodies.clear()  # a new channel counts anew
         await asyncio.wait_for(broker.publish(messages(1)), SOON)
 
 
-async def test_a_confirm_that_never_comes_is_waited_for_until_the_deadline_only(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    monkeypatch.setattr(rabbit_link, "DEADLINE", 0.5)
+async def test_a_confirm_that_never_comes_is_waited_for_until_the_deadline_only() -> None:
     async with scripted(lambda count: [ack(1)] if count == 1 else []) as (server, broker):
-        with pytest.raises(BrokerUnavailableError):
-            await asyncio.wait_for(broker.publish(messages(2)), SOON)
+        await assert_unavailable(broker.publish(messages(2)))
         server.bodies.clear()  # a new channel counts anew
         await asyncio.wait_for(broker.publish(messages(1)), SOON)
 

@@ -25,11 +25,18 @@ from shared.messaging.rabbit_link import LinkChannel
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import DEAD, Topology
 from tests.integration.faulty_network import Network
-from tests.integration.messaging.queues import LENGTH, SOON, assert_silent, depth_becomes, drain, ids, take, topology
+from tests.integration.messaging.queues import (
+    LENGTH,
+    SOON,
+    assert_silent,
+    assert_unavailable,
+    depth_becomes,
+    drain,
+    ids,
+    take,
+    topology,
+)
 from tests.support.waiting import retry_while
-
-DEADLINE = 1.0
-"""Seconds a conversation may take in tests of outages."""
 
 
 @pytest.fixture
@@ -65,17 +72,10 @@ async def distant(network: Network, queues: Topology) -> AsyncIterator[RabbitBro
 async def _started(url: str, queues: Topology) -> AsyncIterator[RabbitBroker]:
     started = RabbitBroker(url, queues)
     try:
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(rabbit_link, "DEADLINE", 30.0)  # nothing is out yet, and a busy machine may need longer
-            await started.start()
+        await started.start()
         yield started
     finally:
         await started.stop()
-
-
-@pytest.fixture
-def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(rabbit_link, "DEADLINE", DEADLINE)
 
 
 def people(queues: Topology) -> str:
@@ -87,17 +87,11 @@ def to_people(queues: Topology, number: int = 0) -> Message:
     return Message(exchange=records, type="person.upsert", message_id=f"id-{number}", vpd="999", body=b"{}")
 
 
-async def unavailable_soon(attempt: Awaitable[object]) -> None:
-    """The attempt must fail as retryable instead of hanging."""
-    with pytest.raises(BrokerUnavailableError):
-        await asyncio.wait_for(attempt, SOON)
-
-
 # --- outages ----------------------------------------------------------------------------------------------------
 
 
 async def test_confirmed_messages_and_the_same_broker_object_survive_the_death_of_the_node(
-    disposable_broker: LocalRabbitMQ, queues: Topology, monkeypatch: pytest.MonkeyPatch
+    disposable_broker: LocalRabbitMQ, queues: Topology
 ) -> None:
     async for broker in _started(disposable_broker.url, queues):
         await broker.publish([to_people(queues, number) for number in range(700)])
@@ -105,14 +99,12 @@ async def test_confirmed_messages_and_the_same_broker_object_survive_the_death_o
             await take(subscription, 5)
             waiting = asyncio.create_task(subscription.next(10, 60.0))
             await asyncio.to_thread(disposable_broker.kill)
-            monkeypatch.setattr(rabbit_link, "DEADLINE", DEADLINE)
-            await unavailable_soon(waiting)
-            await unavailable_soon(subscription.ack())
-        await unavailable_soon(broker.publish([to_people(queues)]))
-        await unavailable_soon(broker.depth(people(queues)))
-        await unavailable_soon(broker.start())
-        await unavailable_soon(enter(broker, queues))
-        monkeypatch.undo()
+            await assert_unavailable(waiting)
+            await assert_unavailable(subscription.ack())
+        await assert_unavailable(broker.publish([to_people(queues)]))
+        await assert_unavailable(broker.depth(people(queues)))
+        await assert_unavailable(broker.start())
+        await assert_unavailable(enter(broker, queues))
         await asyncio.to_thread(disposable_broker.restart)
         await retry_while(BrokerUnavailableError, broker.start)  # it may still be electing its queues' leaders
         assert set(ids(await drain(broker, people(queues), 700))) == {f"id-{number}" for number in range(700)}
@@ -125,7 +117,6 @@ async def enter(broker: RabbitBroker, queues: Topology) -> None:
         pass
 
 
-@pytest.mark.usefixtures("impatient")
 async def test_a_cut_connection_is_told_to_whoever_waits_and_is_made_anew_on_the_next_call(
     network: Network, distant: RabbitBroker, queues: Topology
 ) -> None:
@@ -134,28 +125,26 @@ async def test_a_cut_connection_is_told_to_whoever_waits_and_is_made_anew_on_the
         await take(subscription, 1)
         waiting = asyncio.create_task(subscription.next(10, 60.0))
         await network.cut()
-        await unavailable_soon(waiting)
-        await unavailable_soon(subscription.next(10, 60.0))
-    await unavailable_soon(distant.publish([to_people(queues, 1)]))
+        await assert_unavailable(waiting)
+        await assert_unavailable(subscription.next(10, 60.0))
+    await assert_unavailable(distant.publish([to_people(queues, 1)]))
     network.mend()
     await distant.publish([to_people(queues, 2)])
     assert {"id-0", "id-2"} <= set(ids(await drain(distant, people(queues), 2)))
 
 
-@pytest.mark.usefixtures("impatient")
 async def test_a_network_that_passes_nothing_on_cannot_hold_publishing_past_its_deadline(
     network: Network, distant: RabbitBroker, queues: Topology
 ) -> None:
     await distant.publish([to_people(queues)])
     network.freeze()
-    await unavailable_soon(distant.publish([to_people(queues, 1)]))
+    await assert_unavailable(distant.publish([to_people(queues, 1)]))
     network.mend()
     await distant.publish([to_people(queues, 2)])
     seen = set(ids(await drain(distant, people(queues), await distant.depth(people(queues)))))
     assert {"id-0", "id-2"} <= seen
 
 
-@pytest.mark.usefixtures("impatient")
 @pytest.mark.parametrize("call", ["start", "subscribe", "depth"])
 async def test_a_network_that_passes_nothing_on_cannot_hold_a_call_past_its_deadline(
     network: Network, distant: RabbitBroker, queues: Topology, call: str
@@ -166,12 +155,11 @@ async def test_a_network_that_passes_nothing_on_cannot_hold_a_call_past_its_dead
         "depth": lambda: distant.depth(people(queues)),
     }
     network.freeze()
-    await unavailable_soon(calls[call]())
+    await assert_unavailable(calls[call]())
     network.mend()
     await distant.publish([to_people(queues)])
 
 
-@pytest.mark.usefixtures("impatient")
 async def test_a_dead_peer_is_noticed_by_its_missing_heartbeats(
     network: Network, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -179,11 +167,10 @@ async def test_a_dead_peer_is_noticed_by_its_missing_heartbeats(
     async for distant in _started(network.url, queues):
         async with distant.subscribe(people(queues), prefetch=10) as subscription:
             network.freeze()
-            await unavailable_soon(subscription.next(10, 60.0))
+            await assert_unavailable(subscription.next(10, 60.0))
         network.mend()
 
 
-@pytest.mark.usefixtures("impatient")
 async def test_cancelling_a_publish_that_hangs_is_prompt_and_leaves_a_broker_that_works(
     network: Network, distant: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -289,14 +276,12 @@ async def test_a_subscription_that_is_cancelled_while_it_opens_leaves_no_consume
 
 
 async def test_a_broker_short_of_memory_blocks_publishers_up_to_their_deadline_and_consumers_not_at_all(
-    rabbitmq_server: LocalRabbitMQ, broker: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
+    rabbitmq_server: LocalRabbitMQ, broker: RabbitBroker, queues: Topology
 ) -> None:
     await broker.publish([to_people(queues, number) for number in range(3)])
     try:
         await asyncio.to_thread(rabbitmq_server.control, "set_vm_memory_high_watermark", "absolute", "1")
-        with monkeypatch.context() as patch:
-            patch.setattr(rabbit_link, "DEADLINE", DEADLINE)
-            await unavailable_soon(broker.publish([to_people(queues, 4)]))
+        await assert_unavailable(broker.publish([to_people(queues, 4)]))
         taken = await drain(broker, people(queues), 3)
         assert sorted(ids(taken)) == ["id-0", "id-1", "id-2"]
     finally:
@@ -342,8 +327,8 @@ async def test_a_consumer_whose_queue_is_deleted_is_told_instead_of_waiting_for_
         waiting = asyncio.create_task(subscription.next(10, 60.0))
         async with await aio_pika.connect(rabbitmq_url) as connection:
             await (await connection.channel()).queue_delete(dead)
-        await unavailable_soon(waiting)
-    await unavailable_soon(broker.depth(dead))
+        await assert_unavailable(waiting)
+    await assert_unavailable(broker.depth(dead))
     await broker.start()
     assert await broker.depth(dead) == 0
 
@@ -501,7 +486,7 @@ async def test_a_subscription_that_the_broker_ended_takes_nothing_from_a_later_o
             ended._last_tag = 99  # the broker closes a channel on which something is acknowledged that it never sent
             with suppress(BrokerUnavailableError):
                 await ended.ack()
-            await unavailable_soon(ended.next(1, 0.0))
+            await assert_unavailable(ended.next(1, 0.0))
             living = await later.enter_async_context(broker.subscribe(people(queues), prefetch=10))
             assert living._channel.number == ended._channel.number
         await broker.publish([to_people(queues)])

@@ -219,6 +219,8 @@ async def test_a_server_that_is_down_is_waited_for(far: Server, here: str) -> No
 
 before_default_timeout = pytest.mark.timeout(28, func_only=True)
 """Ends a test in which the default of 30 seconds applies instead of the connection's own timeout."""
+LOGIN_SECONDS = 4.0
+"""A short timeout in which a login still succeeds on a busy machine."""
 
 
 @before_default_timeout
@@ -236,7 +238,7 @@ async def test_a_network_that_goes_dead_under_a_session_times_out(far: Server, h
     far.connection(here)
     async with Network(f"tcp://127.0.0.1:{far.port}") as network:
         port = int(network.url.rpartition(":")[2])
-        connection = far.connection(here, port=port, timeout_seconds=1.0, transfer_seconds=2.0)
+        connection = far.connection(here, port=port, timeout_seconds=LOGIN_SECONDS, transfer_seconds=2 * LOGIN_SECONDS)
         async with make_remote(connection).open() as session:
             await session.find(connection.collect_from, "A.DAT")
             network.freeze()
@@ -260,7 +262,7 @@ async def test_a_network_that_goes_dead_within_a_file_times_out(
     for way in ("fetch", "put"):
         async with Network(f"tcp://127.0.0.1:{server.port}") as network:
             port = int(network.url.rpartition(":")[2])
-            async with make_remote(server.connection(here, port=port, timeout_seconds=1.0)).open() as session:
+            async with make_remote(server.connection(here, port=port, timeout_seconds=LOGIN_SECONDS)).open() as session:
                 if way == "fetch":
                     moving = session.fetch(f"{here}/Out", "A.DAT", lambda block: network.freeze())
                 else:

@@ -1,6 +1,5 @@
 """Figures equal a recount from the facts, made here by other means: whatever happened, on any day, in any order."""
 
-import asyncio
 import random
 from collections import Counter
 from collections.abc import Mapping
@@ -10,6 +9,7 @@ from typing import Any
 import pytest
 from sqlalchemy import text
 
+from services.competency.compliance import figures
 from shared.cstf import SUBJECTS
 from shared.db.engine import make_engine
 from shared.events import Person
@@ -32,6 +32,7 @@ from tests.service.competency.compliance_rig import (
     rigged,
     total_of,
 )
+from tests.service.plans import measure_queries
 
 KINDS = {FIRE: ("fire_safety", "1"), SAFE1: ("safeguarding_adults", "1"), SAFE2: ("safeguarding_adults", "2")}
 CERTIFIED = {"FIRE": FIRE, "SGA2": SAFE2, "LIFT": LIFTING}
@@ -303,11 +304,9 @@ INSERT INTO competency.facts (vpd, entity, key, slice, owner, file, file_no, lin
 SELECT '991', 'competency_element', 'R' || n, '', '', 'F', 1, n, jsonb_build_object('competency_type', 'REQUIREMENT',
     'competency_name', 'NHS|CSTF|Fire Safety - 3 Years|', 'position_id', 'p' || n) FROM generate_series(1, 800) n
 """
-SECONDS = 30
-"""It takes two; planned for small tables it takes minutes."""
 
 
-async def test_ten_thousand_people_and_eleven_subjects_are_counted_and_listed_in_seconds(
+async def test_ten_thousand_people_and_eleven_subjects_are_counted_and_listed_without_a_pass_per_requirement(
     database: str, passwords: Mapping[str, str]
 ) -> None:
     async with rigged(database, passwords, {"esr_requirements": "added"}) as rig:
@@ -320,6 +319,12 @@ async def test_ten_thousand_people_and_eleven_subjects_are_counted_and_listed_in
         async with admin.execution_options(isolation_level="AUTOCOMMIT").connect() as connection:
             await connection.execute(text("ANALYZE"))
         await admin.dispose()
-        async with asyncio.timeout(SECONDS):
-            assert (await rig.figures("organisation"))["total"]["required"] == 110_000
-            assert len(await rig.people("all", limit=1_000_000)) == 110_000
+
+        async def count_and_list(connection):
+            arguments = (connection, VPD, rig.settings, figures.Asked(DAY))
+            assert (await figures.figures(*arguments, "organisation"))["total"]["required"] == 110_000
+            assert len((await figures.people(*arguments, "all", reveal=False, limit=1_000_000))["rows"]) == 110_000
+
+        async with rig.reader.trust(VPD) as connection:
+            rows_read = await measure_queries(connection, count_and_list(connection))
+        assert max(rows_read) < 1_000_000  # there are 330,000 holdings

@@ -13,6 +13,7 @@ from services.outbound.schema import METADATA
 from shared.nights.runner import Nights
 from shared.profiles import load_profiles
 from tests.service.outbound.towards_esr.bench import VPD, CompletionBench, completion_bench
+from tests.support.waiting import eventually
 
 DAY = date(2026, 3, 3)
 
@@ -51,6 +52,7 @@ async def test_the_step_is_not_done_while_somebody_else_writes_for_the_trust(
     async with trust_lock(bench.work.engine, "completions", VPD) as free:
         assert free
         running = asyncio.create_task(nights(bench).run())
+        await eventually(lambda: states(bench), lambda current: "running" in current)
         done, _ = await asyncio.wait([running], timeout=0.5)
         assert (done, bench.names, await states(bench)) == (set(), [], ["running", "due"])
     assert await running == 1

@@ -74,9 +74,7 @@ async def test_a_consumer_that_is_told_to_end_has_time_to_take_its_leave() -> No
 
     consumer: Any = SimpleNamespace(queue=QUEUE, run=run, lanes=(Progress(QUEUE),))
     async with Loops(component(consumers=[consumer]), every=LONG).running():
-        async with asyncio.timeout(TIMEOUT_SECONDS):
-            while not said:  # noqa: ASYNC110 - the consumer says it
-                await asyncio.sleep(0)
+        await eventually(lambda: said)
     assert said == ["here", "gone"]
 
 
@@ -96,10 +94,10 @@ async def test_an_end_that_is_cut_short_leaves_nobody_at_work() -> None:
 
     async def live() -> None:
         async with Loops(replace(component(Job("one", work)), leave=leave), every=LONG).running():
-            while not said:  # noqa: ASYNC110 - the job says it
-                await asyncio.sleep(0)
+            await eventually(lambda: said)
 
     life = asyncio.create_task(live())
+    await eventually(lambda: said)
     await asyncio.wait([life], timeout=5 * GLANCE)
     assert said == ["at work"]
     life.cancel()
@@ -122,9 +120,7 @@ async def test_what_jobs_hold_is_let_go_of_once_they_have_ended() -> None:
 
     loops = Loops(replace(component(Job("one", work)), leave=leave), every=LONG)
     async with loops.running():
-        async with asyncio.timeout(TIMEOUT_SECONDS):
-            while not said:  # noqa: ASYNC110 - the job says it
-                await asyncio.sleep(0)
+        await eventually(lambda: said)
     assert said == ["at work", "done", "left"]
 
 
