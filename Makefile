@@ -37,19 +37,20 @@ drill: .venv/.ready ## seed five incidents for an operator to clear, with a task
 # A program that cannot be installed does not stop the run: pytest lists the tests that it left out, or fails them in CI.
 test: .venv/.ready ## run the main tests: units, services, the whole loop on RabbitMQ and PostgreSQL, one browser journey
 	@deploy/local/need-browser || true
-	@$(PYTEST) -m "not system" $(ARGS)
+	@$(PYTEST) -m "not system" $(ARGS) $(ON_FAILURE)
 
 test-system: .venv/.ready ## run the other tests: kills, the cluster, soak tests, SFTP, LDAP, PgBouncer, all browser tests
 	@deploy/local/need-system-tools
-	@$(PYTEST) -m system $(ARGS)
+	@$(PYTEST) -m system $(ARGS) $(ON_FAILURE)
 
 test-rabbitmq-installed: .venv/.ready ## run the broker conformance suite on the system's RabbitMQ, which may be version 3
 	@deploy/local/need-rabbitmq
 	@$(RUN)/python -m pytest tests/integration/messaging/test_conformance.py
 
+# ARGS may select tests of one tier only; pytest's exit code 5 means that a tier had none.
 coverage: .venv/.ready ## measure line and branch coverage of `make test`; with TIERS="test test-system", of both
 	@$(RUN)/coverage erase
-	@$(MAKE) --no-print-directory $(TIERS) PYTHON="$(RUN)/coverage run"
+	@$(MAKE) --no-print-directory $(TIERS) PYTHON="$(RUN)/coverage run" ON_FAILURE='|| [ $$$$? = 5 ]'
 	@$(RUN)/coverage combine --quiet
 	@$(RUN)/coverage html --directory .cache/coverage/html
 	@$(RUN)/coverage json -o - | $(RUN)/python -c 'import json, sys; \

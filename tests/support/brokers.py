@@ -9,7 +9,7 @@ from itertools import chain
 import aio_pika
 import httpx2
 import pytest
-from aio_pika.exceptions import ChannelNotFoundEntity
+from aio_pika.exceptions import AMQPError, ChannelNotFoundEntity
 from yarl import URL
 
 from esrbridge.local import rabbitmq
@@ -17,7 +17,7 @@ from esrbridge.local.docker import engine_answers
 from esrbridge.local.rabbitmq import find_server
 from shared.messaging.topology import QUEUES
 from tests.support.prerequisites import report_missing
-from tests.support.waiting import run_in_thread
+from tests.support.waiting import TIMEOUT_SECONDS, run_in_thread
 
 _ADD_VHOST = (
     'ok = rabbit_vhost:add(<<"{name}">>, <<"tests">>), '
@@ -34,7 +34,7 @@ def require_installed_rabbitmq():
 def start_broker(folder):
     """Return a context manager for a new node that the test may kill: an installed server, else a container."""
     if find_server() is None and not engine_answers():
-        report_missing("RabbitMQ", "Start Docker, or install micromamba or RabbitMQ.")
+        report_missing("RabbitMQ", "Install micromamba or RabbitMQ, or start Docker. docs/tests.md lists all options.")
     return rabbitmq(folder, prefer_installed=True)
 
 
@@ -64,7 +64,10 @@ def module_vhost(request, tmp_path_factory):
     url, api = os.environ.get("ESRBRIDGE_TEST_BROKER_URL"), os.environ.get("ESRBRIDGE_TEST_BROKER_API")
     if not url:
         yield next(request.getfixturevalue("fresh_vhosts"))
-    elif api:
+        return
+    if problem := run_in_thread(_try_connection(url)):
+        pytest.fail(f"Cannot connect to RabbitMQ: {problem}. Check ESRBRIDGE_TEST_BROKER_URL.", pytrace=False)
+    if api:
         with _external_vhost(URL(url), api) as vhost_url:
             yield vhost_url
     else:
@@ -92,6 +95,15 @@ def fresh_vhosts(rabbitmq_server):
     return chain.from_iterable(iter(create_batch, None))
 
 
+async def _try_connection(url):
+    """Return why a connection fails, or None. Raising would print a traceback with the password in it."""
+    try:
+        await (await aio_pika.connect(url, timeout=TIMEOUT_SECONDS)).close()
+    except (AMQPError, OSError, ValueError) as error:
+        return type(error).__name__
+    return None
+
+
 async def _purge_queues(url):
     async with await aio_pika.connect(url) as connection:
         channel = await (await connection.channel()).get_underlay_channel()
@@ -105,15 +117,17 @@ async def _purge_queues(url):
 def _external_vhost(url, api):
     """AMQP cannot create a virtual host, so a broker that runs elsewhere needs its management API."""
     name = _make_vhost_name()
-    with httpx2.Client(base_url=api, auth=(url.user or "guest", url.password or "guest"), timeout=60) as client:
+    with httpx2.Client(
+        base_url=api, auth=(url.user or "guest", url.password or "guest"), timeout=TIMEOUT_SECONDS
+    ) as client:
         try:
             client.put(f"/api/vhosts/{name}", json={}).raise_for_status()  # its creator gets all permissions
         except httpx2.HTTPError as error:
-            pytest.fail(
+            raise pytest.fail.Exception(
                 f"Cannot create a virtual host at {api}: {error}. Put an administrator in ESRBRIDGE_TEST_BROKER_URL "
                 "and the URL of the management API in ESRBRIDGE_TEST_BROKER_API.",
                 pytrace=False,
-            )
+            ) from None
         try:
             yield str(url.with_path(name))
         finally:

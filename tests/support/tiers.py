@@ -21,6 +21,9 @@ TIERS = {
 }
 """The longest prefix of a test's id decides. A single test can also be marked with ``@pytest.mark.system``."""
 
+OTHER_COMMANDS = {"not system": "make test-system", "system": "make test"}
+"""For each tier's ``-m`` option, the command that runs the rest."""
+
 
 @pytest.hookimpl(tryfirst=True)  # before -m selects
 def pytest_collection_modifyitems(items):
@@ -28,3 +31,30 @@ def pytest_collection_modifyitems(items):
         prefix = max(filter(item.nodeid.startswith, TIERS), key=len, default="tests/")
         if TIERS[prefix] == SYSTEM:
             item.add_marker(pytest.mark.system)
+
+
+def pytest_configure(config):
+    config.pluginmanager.register(OtherTierReporter(config))
+
+
+class OtherTierReporter:
+    """Says how many tests were not run because of their tier. With workers, pytest itself does not count them."""
+
+    def __init__(self, config):
+        self._other_command = OTHER_COMMANDS.get(config.option.markexpr)
+        self._is_system_run = config.option.markexpr == SYSTEM
+        self._output = getattr(config, "workeroutput", {})  # xdist sends a worker's to the main process
+        self._output["in_other_tier"] = 0
+
+    def pytest_deselected(self, items):
+        self._output["in_other_tier"] += sum(
+            bool(item.get_closest_marker(SYSTEM)) != self._is_system_run for item in items
+        )
+
+    @pytest.hookimpl(optionalhook=True)
+    def pytest_testnodedown(self, node):
+        self._output.update(getattr(node, "workeroutput", {}))  # every worker collects all tests
+
+    def pytest_terminal_summary(self, terminalreporter):
+        if self._other_command and (count := self._output["in_other_tier"]):
+            terminalreporter.line(f"{count} not run here: they belong to `{self._other_command}`", bold=True)

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from esrbridge.local.processes import free_ports
 from tests.support.tiers import TIERS
 from tests.support.waiting import eventually
 
@@ -13,6 +14,14 @@ NEEDS_A_PROGRAM = """
 from tests.support.prerequisites import require_program
 def test_server(): require_program("no-such-server", "its-package")
 def test_other(): pass
+"""
+IN_BOTH_TIERS = """
+import pytest
+def test_unit(): pass
+@pytest.mark.system
+def test_kill_a(): pass
+@pytest.mark.system
+def test_kill_b(): pass
 """
 
 
@@ -40,6 +49,31 @@ def test_the_longest_files_run_first(pytester, run_pytest):
     pytester.makepyfile(**dict.fromkeys(("test_a", "test_b", "test_c"), "def test_it(): pass"))
     (pytester.mkdir("tests") / "durations.json").write_text(json.dumps({"test_b.py": 10, "test_c.py": 20}))
     run_pytest("scheduling").stdout.fnmatch_lines(["test_c.py*", "test_b.py*", "test_a.py*"])
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"),
+    [
+        (["-m", "not system", "-p", "xdist.plugin", "-n", "2"], "2 not run here: they belong to `make test-system`"),
+        (["-m", "system", "-k", "not kill_a"], "1 not run here: they belong to `make test`"),
+    ],
+)
+def test_a_run_says_how_many_tests_belong_to_the_other_tier(pytester, run_pytest, options, expected):
+    pytester.makeini("[pytest]\nmarkers = system")
+    pytester.makepyfile(IN_BOTH_TIERS)
+    result = run_pytest("tiers", *options)
+    result.assert_outcomes(passed=1)
+    assert expected in result.outlines
+
+
+def test_an_unreachable_broker_is_reported_by_its_variable_and_without_the_password(pytester, run_pytest, monkeypatch):
+    monkeypatch.setenv("ESRBRIDGE_TEST_BROKER_URL", f"amqp://tester:canary@127.0.0.1:{free_ports(1)[0]}/")
+    monkeypatch.delenv("ESRBRIDGE_TEST_BROKER_API", raising=False)
+    pytester.makepyfile("def test_it(rabbitmq_url): pass")
+    result = run_pytest("brokers")
+    result.assert_outcomes(errors=1)
+    result.stdout.fnmatch_lines(["Cannot connect to *Check ESRBRIDGE_TEST_BROKER_URL*"])
+    assert "canary" not in result.stdout.str()
 
 
 @pytest.mark.parametrize("prefix", TIERS)
