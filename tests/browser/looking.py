@@ -13,6 +13,7 @@ from playwright.sync_api import Error as PlaywrightError
 from services.console.web.access.rights import Caller
 from shared.config.console import RoleName
 from tests.browser.conftest import Served
+from tests.support.waiting import TIMEOUT_SECONDS
 
 OUTPUT: Final = Path(__file__).parent / ".output"
 RULES: Final = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]
@@ -21,6 +22,12 @@ DESK: Final = {"width": 1280, "height": 900}
 _REFUSED: Final = re.compile(
     r"Failed to load resource: the server responded with a status of (401|403|404|409|422|429|503)"
 )
+_WATCH_NAVIGATION: Final = """([width, timeout]) => ({rearranged: new Promise((resolve, reject) => {
+    const list = document.querySelector(".nhsuk-header__navigation-list");
+    if (!list) return resolve();
+    new MutationObserver(() => innerWidth === width && resolve()).observe(list, {childList: true});
+    setTimeout(() => reject(new Error("the header did not rearrange its links")), timeout);
+})})"""
 
 
 class Look:
@@ -46,12 +53,22 @@ class Look:
     def at(self, name: str) -> None:
         """Look at the page as it is now, at a desk and on a phone."""
         for width, size in (("desk", DESK), ("phone", PHONE)):
-            self.page.set_viewport_size({"width": size["width"], "height": size["height"]})
+            self._resize(size)
             assert (name, self.violations()) == (name, [])
             wide = self.page.evaluate("document.documentElement.scrollWidth")
             assert (name, width, wide <= size["width"]) == (name, width, True)
-        self.page.set_viewport_size({"width": DESK["width"], "height": DESK["height"]})
+        self._resize(DESK)
         assert (name, self.troubles) == (name, [])
+
+    def _resize(self, size: dict[str, int]) -> None:
+        """Resize the window and wait for the header to rearrange its links, which it does after a delay.
+
+        If that happens while axe runs, axe finds no background behind the links and reports too little contrast.
+        """
+        if self.page.viewport_size != size:
+            watcher = self.page.evaluate_handle(_WATCH_NAVIGATION, [size["width"], 1000 * TIMEOUT_SECONDS])
+            self.page.set_viewport_size(size)
+            watcher.evaluate("watcher => watcher.rearranged")
 
     def violations(self) -> list[tuple[str, list[str]]]:
         """Return what axe finds: the rule, and the elements."""
@@ -71,7 +88,7 @@ def looking(browser: Browser, axe: str, served: Served, **options: Any) -> Abstr
 def open_page(browser: Browser, axe: str, url: str, **options: Any) -> Iterator[Look]:
     """Open a page in an empty browser context. If the test fails, save a screenshot of each open tab."""
     context = browser.new_context(base_url=url, **options)
-    context.set_default_timeout(60_000)
+    context.set_default_timeout(1000 * TIMEOUT_SECONDS)
     try:
         yield Look(context.new_page(), axe, url)
     except Exception as error:
