@@ -18,7 +18,10 @@ pytest_plugins = [
     "tests.support.scheduling",
     "tests.support.tiers",
 ]
-pytest.register_assert_rewrite("tests.support.cli")
+# Otherwise a failed assertion in a helper module does not show its values.
+pytest.register_assert_rewrite(
+    "tests.browser", "tests.e2e", "tests.integration", "tests.service", "tests.support.cli", "tests.unit"
+)
 
 # No example is timed: a busy machine is no fault of the code. `make fuzz` asks for many more examples, and
 # for new ones each time; otherwise they are seeded.
