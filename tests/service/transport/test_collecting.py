@@ -30,7 +30,7 @@ from tests.service.transport.conftest import (
     without,
     work,
 )
-from tests.support.disks import small_disk
+from tests.support.disks import full_disk, small_disk
 
 
 async def test_files_come_in_whole_with_their_times_and_stay_on_the_server(
@@ -276,8 +276,7 @@ async def test_a_file_is_removed_from_the_server_only_once_it_is_stored_and_note
     connection = server.connection(vpd, remove=True)
     put(server.root / vpd / "Out", A=b"1")
     (server.root / vpd / "Out" / "notes.txt").write_bytes(b"2")
-    with small_disk(files, 4096):
-        (files / "filler").write_bytes(b"x" * 4096)
+    with full_disk(files):
         await all_of(collector(connection))
     assert names(server.root / vpd / "Out") == ["A.DAT", "notes.txt"]
     await all_of(collector(connection))
