@@ -22,6 +22,8 @@ def test_unit(): pass
 def test_kill_a(): pass
 @pytest.mark.system
 def test_kill_b(): pass
+@pytest.mark.system
+def test_kill_c(): pass
 """
 
 
@@ -54,8 +56,8 @@ def test_the_longest_files_run_first(pytester, run_pytest):
 @pytest.mark.parametrize(
     ("options", "expected"),
     [
-        (["-m", "not system", "-p", "xdist.plugin", "-n", "2"], "2 not run here: they belong to `make test-system`"),
-        (["-m", "system", "-k", "not kill_a"], "1 not run here: they belong to `make test`"),
+        (["-m", "not system", "-p", "xdist.plugin", "-n", "2"], "3 not run here: they belong to `make test-system`"),
+        (["-m", "system", "-k", "kill_a"], "1 not run here: they belong to `make test`"),
     ],
 )
 def test_a_run_says_how_many_tests_belong_to_the_other_tier(pytester, run_pytest, options, expected):
