@@ -165,3 +165,21 @@ groups:
           summary: "Trust {{ $labels.vpd }}: a changed restriction is not applied yet"
           description: "See whom it concerns, and apply it."
           runbook_url: docs/operating.md#decisions-that-wait-for-somebody
+      - alert: TrustRemoved
+        expr: max by (vpd) (esrbridge_attention{what="trust-removed"}) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Trust {{ $labels.vpd }} is no longer in the settings"
+          description: "Put it back, or acknowledge that it has left."
+          runbook_url: docs/operating.md#changing-the-settings-of-trusts
+      - alert: NotificationsFailing
+        expr: max by (vpd, code) (esrbridge_attention{what="notifications-failing"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: notification channels that fail: {{ $value }} ({{ $labels.code }})"
+          description: "Correct the recipient or the channel's settings, then run `esrbridge notify test`."
+          runbook_url: docs/notices.md#a-channel-fails

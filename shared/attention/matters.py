@@ -154,9 +154,22 @@ class What(StrEnum):
         "Correct what `esrbridge check` names.",
         "operating.md#changing-the-settings-of-trusts",
     )
+    TRUST_REMOVED = (
+        "trust-removed",
+        "the trust is no longer in the settings, so nothing is done for it",
+        "Put it back, or acknowledge that it has left.",
+        "operating.md#changing-the-settings-of-trusts",
+    )
+    NOTIFICATIONS_FAILING = (
+        "notifications-failing",
+        "notifications do not reach a recipient",
+        "Correct the recipient or the channel's settings, then run `esrbridge notify test`.",
+        "notices.md#a-channel-fails",
+    )
 
 
 URGENT: Final = (
+    What.TRUST_REMOVED,
     What.FEED_SILENT,
     What.FILE_HELD,
     What.FILE_QUARANTINED,
