@@ -23,12 +23,13 @@ from esrbridge.embedded import Bridge
 from esrbridge.once import CONFIG, clock_at, with_bridge
 from services.console.notices.desk import NoticeDesk
 from services.console.web.access.demo import ACCOUNTS, DemoAccounts
-from services.console.web.reads import Reads
+from services.console.web.reads import SECONDS, Reads
 from services.console.web.wiring import demo_pages
 from shared.clock import Clock
 from shared.config import load_config
 from shared.config.reading import read_settings
 from shared.errors import ConfigurationError
+from shared.http_client import create_internal_client
 from shared.nights.api import make_nights_router
 from shared.service.attention import make_attention_router
 from shared.settings.parts import parts_of
@@ -48,7 +49,9 @@ def reads_within(bridge: Bridge, clock: Clock) -> Reads:
         app.include_router(make_attention_router(component, lambda: bridge.config.trusts))
         if component.nights is not None:
             app.include_router(make_nights_router(component.nights, bridge.readers[name], clock))
-        clients[name] = httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url=f"http://{name}")
+        clients[name] = create_internal_client(
+            timeout=SECONDS, transport=httpx2.ASGITransport(app), base_url=f"http://{name}"
+        )
     return Reads(clients)
 
 

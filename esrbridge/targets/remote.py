@@ -7,6 +7,8 @@ from typing import Any
 import httpx2
 
 from shared.errors import BridgeError, ConfigurationError
+from shared.http_client import create_internal_client
+from shared.tls import describe_failure
 
 
 async def ask(url: str, vpd: str, method: str, path: str, **options: Any) -> Any:  # noqa: ANN401 - JSON
@@ -20,11 +22,11 @@ async def ask(url: str, vpd: str, method: str, path: str, **options: Any) -> Any
     if not token:
         raise ConfigurationError("set ESRBRIDGE_API_TOKEN to the token that the services share")
     headers = {"Authorization": f"Bearer {token}"}
-    async with httpx2.AsyncClient(headers=headers, timeout=30) as client:
+    async with create_internal_client(headers=headers, timeout=30) as client:
         try:
             response = await client.request(method, f"{url.rstrip('/')}/v1/trusts/{vpd}{path}", **options)
         except httpx2.HTTPError as error:
-            raise BridgeError(f"the service did not answer ({type(error).__name__})") from error
+            raise BridgeError(f"the service did not answer ({describe_failure(error)})") from error
     if not response.is_success:
         raise BridgeError(f"the service answered HTTP {response.status_code}: {_detail(response)}")
     return response.json()

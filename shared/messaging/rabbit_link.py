@@ -20,6 +20,7 @@ from yarl import URL
 
 from shared.errors import BrokerUnavailableError
 from shared.messaging.deliveries import Deliveries, Take
+from shared.tls import CaFileError, ca_bundle_path, describe_failure
 
 DEADLINE: Final = 30.0
 """Seconds any one conversation with the broker may take before it counts as unavailable."""
@@ -168,13 +169,24 @@ class Links:
                 if connection is not None:
                     self._connections.pop(purpose).deliveries.cut()
                 connection = await aio_pika.connect(
-                    self._url,
+                    _add_authorities(self._url),
                     heartbeat=HEARTBEAT,
                     client_properties={"connection_name": purpose},
                     connection_class=Link,
                 )
                 self._connections[purpose] = connection
             return connection
+
+
+def _add_authorities(broker_url: str) -> URL:
+    """Trust what every other client trusts, unless the URL names authorities of its own."""
+    url = URL(broker_url)
+    if url.scheme != "amqps" or url.query.keys() & {"cafile", "capath", "cadata"}:
+        return url
+    try:
+        return url.update_query(cafile=str(ca_bundle_path()))
+    except CaFileError as error:  # work waits until the file is back
+        raise BrokerUnavailableError(error.sentence) from None
 
 
 async def _open(connection: Link, *, confirms: bool) -> LinkChannel:
@@ -220,7 +232,7 @@ def talk(what: str) -> Iterator[None]:
         try:
             yield
         except CONNECTION_EXCEPTIONS as error:
-            raise BrokerUnavailableError(f"{what} failed ({type(error).__name__})") from error
+            raise BrokerUnavailableError(f"{what} failed ({describe_failure(error)})") from error
 
 
 @contextmanager

@@ -16,6 +16,7 @@ from shared.clock import Clock, FixedClock, SystemClock
 from shared.config import explain
 from shared.errors import ConfigurationError
 from shared.saved.secrets import read_key
+from shared.tls import check_ca_file
 
 Url = Annotated[str, StringConstraints(min_length=1, strip_whitespace=True)]
 
@@ -59,6 +60,7 @@ class Settings(BaseSettings):
 
 def load_settings() -> Settings:
     """Read settings from environment and secret files. Raises ConfigurationError naming every faulty setting."""
+    check_ca_file()
     try:
         return Settings(**_from_files(Path(os.environ.get("ESRBRIDGE_SECRETS_DIR", "/run/secrets"))))
     except ValidationError as error:

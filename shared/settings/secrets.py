@@ -8,7 +8,8 @@ from shared.config import BridgeConfig, TrustConfig
 from shared.config.connections import Connection
 from shared.config.reading import TrustSection
 from shared.errors import ConfigurationError
-from shared.saved.secrets import read_secret, trusting
+from shared.saved.secrets import read_secret
+from shared.tls import create_ssl_context
 from shared.transport.remote import make_remote
 
 Use = tuple[str, Callable[[], object]]
@@ -45,7 +46,7 @@ def _uses(trust: TrustConfig) -> Iterator[Use]:
             yield key, partial(read_secret, path)
     directory = trust.accounts.directory
     if directory.url and directory.ca_file is not None:
-        yield "accounts.directory.ca_file", partial(_trust, directory.ca_file)
+        yield "accounts.directory.ca_file", partial(create_ssl_context, directory.ca_file)
 
 
 def _connections(trust: TrustConfig) -> Iterator[tuple[str, Connection]]:
@@ -70,10 +71,3 @@ def _files(trust: TrustConfig) -> Iterator[tuple[str, Path | None]]:
         yield f"notify.{number}.secret_file", place.secret_file
     if directory.url:
         yield "accounts.directory.password_file", directory.password_file
-
-
-def _trust(path: Path) -> None:
-    try:
-        trusting(path)
-    except OSError as error:
-        raise ConfigurationError(f"{path}: no certificates (PEM) can be read from it") from error

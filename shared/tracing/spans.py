@@ -1,14 +1,19 @@
 """Spans as OpenTelemetry's SDK sends them, by OTLP. Read only where traces are kept."""
 
+import os
 import time
 from collections.abc import Mapping
 
+import requests
 from opentelemetry.exporter.otlp.proto.http.trace_exporter import OTLPSpanExporter
 from opentelemetry.sdk.resources import Resource
 from opentelemetry.sdk.trace import ReadableSpan
 from opentelemetry.sdk.trace.export import BatchSpanProcessor
 from opentelemetry.sdk.trace.id_generator import RandomIdGenerator
 from opentelemetry.trace import SpanContext, TraceFlags
+
+from shared.http_client import find_proxy
+from shared.tls import ca_bundle_path
 
 _KEPT = TraceFlags(TraceFlags.SAMPLED)
 
@@ -18,7 +23,7 @@ class Spans:
 
     def __init__(self, service: str) -> None:
         self._resource = Resource.create({"service.name": f"esrbridge-{service}"})
-        self._processor = BatchSpanProcessor(OTLPSpanExporter())
+        self._processor = BatchSpanProcessor(_create_exporter())
         self._ids = RandomIdGenerator()
 
     def tell(self, name: str, traceparent: str, began: int, about: Mapping[str, str | int], *, first: bool) -> None:
@@ -41,3 +46,17 @@ class Spans:
     def close(self) -> None:
         """Send what was not sent yet."""
         self._processor.shutdown()  # type: ignore[no-untyped-call]
+
+
+def _create_exporter() -> OTLPSpanExporter:
+    """Return an exporter with the proxy rules and authorities of every other external client."""
+    session = requests.Session()
+    session.trust_env = False  # REQUESTS_CA_BUNDLE would replace the authorities
+    if proxy := find_proxy(_read_otlp_setting("ENDPOINT") or "http://localhost"):
+        session.proxies = {"all": proxy}
+    authorities = _read_otlp_setting("CERTIFICATE") or str(ca_bundle_path())
+    return OTLPSpanExporter(certificate_file=authorities, session=session)
+
+
+def _read_otlp_setting(name: str) -> str | None:
+    return os.environ.get(f"OTEL_EXPORTER_OTLP_TRACES_{name}") or os.environ.get(f"OTEL_EXPORTER_OTLP_{name}")

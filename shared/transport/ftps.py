@@ -12,13 +12,13 @@ from typing import Final, TypeVar
 
 from shared.config.connections import Connection
 from shared.errors import (
-    ConfigurationError,
     TransportFolderError,
     TransportRefusedError,
     TransportUnavailableError,
     TransportUntrustedError,
 )
-from shared.saved.secrets import read_secret, trusting
+from shared.saved.secrets import read_secret
+from shared.tls import create_ssl_context, describe_failure
 from shared.transport.aside import Aside
 from shared.transport.ftp_client import DataSocket, FtpClient, wire
 from shared.transport.local import opened, read_block
@@ -64,10 +64,7 @@ class FtpsRemote:
 
     def _context(self) -> ssl.SSLContext:
         file = self._connection.ca_file
-        try:
-            context = trusting(file)
-        except OSError as error:  # among them ssl.SSLError
-            raise ConfigurationError(f"{file}: no certificates (PEM) can be read from it") from error
+        context = create_ssl_context(file)
         context.minimum_version = ssl.TLSVersion.TLSv1_2
         context.sslsocket_class = DataSocket
         if file is not None:
@@ -161,8 +158,7 @@ def _login_explained(address: str) -> Iterator[None]:
         yield
     except ssl.SSLCertVerificationError as error:
         raise TransportUntrustedError(
-            f"{address}: the server's certificate is not trusted for this host ({error.verify_message}); check 'host' "
-            "and 'ca_file' with its owner"
+            f"{address}: {describe_failure(error)}; check 'host' and 'ca_file' with its owner"
         ) from None
     except ftplib.error_perm:
         raise TransportRefusedError(

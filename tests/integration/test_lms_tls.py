@@ -10,10 +10,14 @@ import httpx2
 import pytest
 from cryptography import x509
 
+from esrbridge.targets import remote
 from services.console.web.reads import over_http
+from services.outbound.lms.sandbox import SandboxDriver
 from shared.config.console import ServiceAddresses
-from shared.errors import LmsUnavailableError
+from shared.config.lms import LmsSettings
+from shared.errors import BridgeError, LmsUnavailableError
 from shared.lms.moodle.call import MoodleCall
+from shared.lms.totara.call import TotaraCall
 from tests.integration.transport.servers import LOOPBACK, Authority, make_authority
 from tests.support.waiting import TIMEOUT_SECONDS
 
@@ -38,7 +42,7 @@ async def lms(certificate: Path) -> AsyncIterator[tuple[str, list[bytes]]]:
 
 
 async def ask(url: str) -> object:
-    call = MoodleCall(url, lambda: TOKEN, timeout=TIMEOUT_SECONDS, variables=50, transport=httpx2.AsyncHTTPTransport())
+    call = MoodleCall(url, lambda: TOKEN, timeout=TIMEOUT_SECONDS, variables=50)
     try:
         return await call.ask("core_webservice_get_site_info")
     finally:
@@ -64,7 +68,7 @@ async def test_an_lms_with_the_certificate_of_another_is_told_nothing(authority:
     elsewhere = authority.certify(tmp_path / "elsewhere.pem", x509.DNSName("lms.elsewhere.example"))
     for certificate in (stranger, elsewhere):
         async with lms(certificate) as (url, heard):
-            with pytest.raises(LmsUnavailableError):
+            with pytest.raises(LmsUnavailableError, match="certificate not trusted"):
                 await ask(url)
         assert heard == []
 
@@ -78,3 +82,29 @@ async def test_the_console_verifies_the_certificate_of_a_service_on_https(author
     assert await call_service(authority) == 7
     with pytest.raises(httpx2.ConnectError, match="CERTIFICATE_VERIFY_FAILED"):
         await call_service(make_authority(tmp_path / "stranger"))
+
+
+async def test_every_http_client_says_that_a_certificate_is_not_trusted(authority, tmp_path, monkeypatch) -> None:
+    monkeypatch.setenv("ESRBRIDGE_API_TOKEN", TOKEN)
+    async with lms(make_authority(tmp_path / "stranger").certify(tmp_path / "lms.pem", LOOPBACK)) as (url, _):
+        totara = TotaraCall(LmsSettings(url=url), lambda: TOKEN)
+        for call in (
+            lambda: totara.ask({"query": "{}"}),
+            lambda: SandboxDriver(url, TOKEN)._send("GET", "/"),
+            lambda: over_http(ServiceAddresses(people=url), TOKEN).matters("people"),
+            lambda: remote.ask(url, "999", "GET", "/people"),
+        ):
+            with pytest.raises(BridgeError, match="certificate not trusted"):
+                await call()
+
+
+@pytest.mark.parametrize("variable", ["ESRBRIDGE_CA_FILE", "SSL_CERT_FILE"])
+async def test_own_authorities_are_trusted_beside_the_public_ones(variable, tmp_path, monkeypatch) -> None:
+    public, own, renewed = (make_authority(tmp_path / name) for name in ("public", "own", "renewed"))
+    monkeypatch.setattr("shared.tls.SYSTEM_BUNDLES", (public.file,))
+    monkeypatch.setenv(variable, str(own.file))
+    for signer in (public, own, renewed):
+        if signer is renewed:  # without a restart
+            renewed.file.replace(own.file)
+        async with lms(signer.certify(tmp_path / "lms.pem", LOOPBACK)) as (url, _):
+            assert await ask(url) == 7

@@ -4,7 +4,6 @@ What a page does is what the command line does with the same route: the service 
 """
 
 import re
-import ssl
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 from urllib.parse import quote
@@ -13,6 +12,8 @@ import httpx2
 
 from shared.config.console import ServiceAddresses
 from shared.errors import BridgeError
+from shared.http_client import create_internal_client
+from shared.tls import describe_failure
 
 SECONDS: Final = 10.0
 PATIENCE: Final = 120.0
@@ -87,7 +88,7 @@ class Reads:
         try:
             return await self._clients[service].request(method, url, **more)
         except (httpx2.HTTPError, OSError) as error:
-            raise ReadError(f"{service} does not answer ({type(error).__name__})") from None
+            raise ReadError(f"{service} does not answer ({describe_failure(error)})") from None
 
 
 def _said(service: str, answer: httpx2.Response) -> Any:  # noqa: ANN401 - JSON
@@ -116,16 +117,10 @@ def _reason(answer: httpx2.Response) -> str:
 
 def over_http(addresses: ServiceAddresses, token: str) -> Reads:
     """Return a way to ask services at their addresses, with the token they share."""
-    alone = httpx2.Limits(max_keepalive_connections=0)  # nothing is left open that somebody would have to close
-    urls = addresses.model_dump()
-    # Loading the system's certificates is slow: do it once, and only if needed. An empty context trusts no server.
-    uses_tls = any(httpx2.URL(url).scheme == "https" for url in urls.values())
-    tls = httpx2.create_ssl_context() if uses_tls else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    headers = {"Authorization": f"Bearer {token}"}
     return Reads(
         {
-            service: httpx2.AsyncClient(
-                base_url=url, headers={"Authorization": f"Bearer {token}"}, timeout=SECONDS, limits=alone, verify=tls
-            )
-            for service, url in urls.items()
+            service: create_internal_client(base_url=url, headers=headers, timeout=SECONDS)
+            for service, url in addresses.model_dump().items()
         }
     )

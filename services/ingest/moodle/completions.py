@@ -28,6 +28,7 @@ from shared.clock import LONDON
 from shared.config import TrustConfig
 from shared.config.secret_file import secret
 from shared.db.unit import Work
+from shared.http_client import create_external_transport
 from shared.lms.files import FIELDS
 from shared.lms.moodle.call import MoodleCall
 from shared.lms.throttle import Throttled
@@ -144,7 +145,7 @@ class _Site:
         self.number = report
         self.every = self.settings.every_minutes * 60.0
         self.key = f"{FOLDER}:{lms.url}:{report}"
-        self.way = Throttled(transport or httpx2.AsyncHTTPTransport(), lms.calls_per_minute)
+        self.way = Throttled(transport or create_external_transport(), lms.calls_per_minute)
         """Closed after each visit, which lets go of connections and can be used again."""
         call = MoodleCall(
             lms.url,

@@ -12,6 +12,7 @@ from shared.config import TrustConfig
 from shared.config.secret_file import secret
 from shared.db.unit import Work
 from shared.errors import LmsUnavailableError
+from shared.http_client import create_external_transport
 from shared.lms.moodle.call import MoodleCall
 from shared.lms.throttle import Throttled
 from shared.transport.rounds import Done, Line, Pace, Rounds
@@ -52,7 +53,7 @@ class CompetencyReader:
 
     async def _visit(self, trust: TrustConfig, transport: httpx2.AsyncBaseTransport | None) -> Done:
         lms = trust.lms
-        way = Throttled(transport or httpx2.AsyncHTTPTransport(), lms.calls_per_minute)
+        way = Throttled(transport or create_external_transport(), lms.calls_per_minute)
         call = MoodleCall(
             lms.url,
             secret(trust.vpd, lms.token_file),

@@ -26,6 +26,7 @@ from services.ingest.totara.listing import tell_changed
 from shared.config import TrustConfig
 from shared.config.secret_file import secret
 from shared.db.unit import Unit, Work
+from shared.http_client import create_external_transport
 from shared.lms.files import HISTORY
 from shared.lms.throttle import Throttled
 from shared.lms.totara.plugin import Plugin, plugin_of
@@ -78,7 +79,7 @@ class TotaraReader:
     async def _visit(
         self, trust: TrustConfig, read: Callable[[], str], transport: httpx2.AsyncBaseTransport | None
     ) -> Done:
-        way = Throttled(transport or httpx2.AsyncHTTPTransport(), trust.lms.calls_per_minute)
+        way = Throttled(transport or create_external_transport(), trust.lms.calls_per_minute)
         plugin = plugin_of(trust.lms, read, way)
         again = trust.lms.plugin.every_minutes * 60.0
         try:

@@ -18,7 +18,7 @@ from ldap3.utils.conv import escape_filter_chars
 
 from shared.config.accounts import DirectorySettings
 from shared.errors import ConfigurationError, DirectoryUnavailableError
-from shared.saved.secrets import trusting
+from shared.tls import create_ssl_context, describe_failure, get_shared_ssl_context
 
 ASKED_AT_ONCE: Final = 50
 """Employee numbers in one search."""
@@ -63,7 +63,7 @@ class Directory:
                     self._collect(connection, numbers[first : first + ASKED_AT_ONCE], found)
         except (LDAPException, OSError) as error:
             # The library's own words may repeat what was searched for.
-            raise DirectoryUnavailableError(f"the directory did not answer ({type(error).__name__})") from None
+            raise DirectoryUnavailableError(f"the directory did not answer ({describe_failure(error)})") from None
         return {number: next(iter(names)) for number, names in found.items() if len(names) == 1}
 
     @contextmanager
@@ -107,10 +107,7 @@ class _Tls(ldap3.Tls):
     def __init__(self, ca_file: Path | None) -> None:
         super().__init__(validate=ssl.CERT_REQUIRED)
         self._ca_file = ca_file
-        try:
-            self._context()
-        except OSError as error:  # among them ssl.SSLError
-            raise ConfigurationError(f"{ca_file}: no certificates (PEM) can be read from it") from error
+        self._context()
 
     def wrap_socket(self, connection: ldap3.Connection, do_handshake: bool = False) -> None:
         """Secure a connection. The library asks for the handshake each time."""
@@ -118,7 +115,7 @@ class _Tls(ldap3.Tls):
 
     def _context(self) -> ssl.SSLContext:
         """Read the file anew: certificates are replaced while services run."""
-        return trusting(self._ca_file)
+        return get_shared_ssl_context() if self._ca_file is None else create_ssl_context(self._ca_file)
 
 
 def _texts(value: Any) -> list[str]:  # noqa: ANN401 - whatever the directory's schema makes of it

@@ -18,6 +18,8 @@ from services.outbound.lms.port import (
     Sought,
 )
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
+from shared.http_client import create_external_client
+from shared.tls import describe_failure
 
 DEADLINE: Final = 30.0
 AT_ONCE: Final = 200
@@ -31,7 +33,7 @@ class SandboxDriver:
     settling: float = 1.0
 
     def __init__(self, url: str, token: str, transport: httpx2.AsyncBaseTransport | None = None) -> None:
-        self._client = httpx2.AsyncClient(
+        self._client = create_external_client(
             base_url=url, headers={"Authorization": f"Bearer {token}"}, timeout=DEADLINE, transport=transport
         )
 
@@ -136,7 +138,7 @@ class SandboxDriver:
         try:
             response = await self._client.request(method, path, **options)
         except httpx2.HTTPError as error:
-            raise LmsUnavailableError(f"the LMS did not answer ({type(error).__name__})") from error
+            raise LmsUnavailableError(f"the LMS did not answer ({describe_failure(error)})") from error
         absent = method == "GET" and response.status_code == httpx2.codes.NOT_FOUND
         if response.is_success or absent:
             return response

@@ -5,8 +5,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Protocol
 
-import httpx2
-
 from services.outbound.lms.files import FilesDriver
 from services.outbound.lms.moodle.driver import MoodleRest
 from services.outbound.lms.notebook import Storage
@@ -23,6 +21,7 @@ from shared.clock import Clock
 from shared.config import TrustConfig
 from shared.config.lms import Driver
 from shared.config.secret_file import secret
+from shared.http_client import create_external_transport
 from shared.lms.throttle import Throttled
 from shared.lms.totara.plugin import Plugin, plugin_of
 
@@ -67,7 +66,7 @@ MakeSite = Callable[[TrustConfig, Path, Clock, Records], Awaitable[Site]]
 async def make_site(trust: TrustConfig, files: Path, clock: Clock, records: Records) -> Site:
     """Return the drivers a trust has chosen. Raises ConfigurationError when a secret cannot be read."""
     lms = trust.lms
-    way = Throttled(httpx2.AsyncHTTPTransport(), lms.calls_per_minute) if lms.url else None
+    way = Throttled(create_external_transport(), lms.calls_per_minute) if lms.url else None
     maker = _Maker(trust, files / trust.vpd, clock, records, way)
     made = {name: await maker.make(name) for name in sorted(lms.drivers)}
     jobs = made[lms.jobs_driver] if lms.jobs_driver is not None else None

@@ -13,8 +13,10 @@ from urllib.parse import urlencode
 import httpx2
 
 from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
+from shared.http_client import create_external_client
 from shared.lms.finding import Finding
 from shared.lms.moodle import errors
+from shared.tls import describe_failure
 
 Verdict = Literal["done", "refused", "conflict", "odd", "lost", "barred"]
 
@@ -58,7 +60,7 @@ class MoodleCall:
     ) -> None:
         self._url = url.rstrip("/") + _PATH
         self._token = token
-        self._client = httpx2.AsyncClient(timeout=timeout, transport=transport, follow_redirects=False)
+        self._client = create_external_client(timeout=timeout, transport=transport)
         self.variables = variables
 
     async def close(self) -> None:
@@ -99,7 +101,7 @@ class MoodleCall:
         try:
             response = await self._client.post(self._url, content=body, headers=_FORM)
         except _BEFORE as error:
-            raise LmsUnavailableError(f"Moodle cannot be reached ({type(error).__name__})") from None
+            raise LmsUnavailableError(f"Moodle cannot be reached ({describe_failure(error)})") from None
         except (httpx2.InvalidURL, httpx2.UnsupportedProtocol):
             return Reply("barred", finding=errors.ADDRESS)
         except httpx2.HTTPError:

@@ -8,7 +8,9 @@ import httpx2
 
 from shared.config.lms import LmsSettings
 from shared.errors import BridgeError, LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
+from shared.http_client import create_external_client
 from shared.lms.totara.replies import LOST, TOKEN, UNTOLD, Reply, read_reply
+from shared.tls import describe_failure
 
 TOKEN_PATH: Final = "/totara/oauth2/token.php"  # noqa: S105 - a path
 API_PATH: Final = "/api/graphql.php"
@@ -16,7 +18,13 @@ API_PATH: Final = "/api/graphql.php"
 Document = Mapping[str, Any]
 """A query or one mutation, with its variables."""
 
-_NEVER_SENT: Final = (httpx2.ConnectError, httpx2.ConnectTimeout, httpx2.PoolTimeout, httpx2.UnsupportedProtocol)
+_NEVER_SENT: Final = (
+    httpx2.ConnectError,
+    httpx2.ConnectTimeout,
+    httpx2.PoolTimeout,
+    httpx2.ProxyError,
+    httpx2.UnsupportedProtocol,
+)
 _UNDECIDED: Final = (HTTPStatus.INTERNAL_SERVER_ERROR, HTTPStatus.BAD_GATEWAY, HTTPStatus.GATEWAY_TIMEOUT)
 
 
@@ -34,8 +42,8 @@ class TotaraCall:
         self._batch = settings.graphql.batch
         self._secret = secret
         self._token = ""
-        self._client = httpx2.AsyncClient(
-            base_url=settings.url, timeout=settings.timeout_seconds, transport=transport, follow_redirects=False
+        self._client = create_external_client(
+            base_url=settings.url, timeout=settings.timeout_seconds, transport=transport
         )
 
     async def close(self) -> None:
@@ -132,9 +140,9 @@ class TotaraCall:
         try:
             response = await self._client.post(path, **options)
         except _NEVER_SENT as error:
-            raise LmsUnavailableError(f"the LMS cannot be reached ({type(error).__name__})") from None
+            raise LmsUnavailableError(f"the LMS cannot be reached ({describe_failure(error)})") from None
         except httpx2.HTTPError as error:
-            raise LostReplyError(f"the LMS did not answer ({type(error).__name__})") from None
+            raise LostReplyError(f"the LMS did not answer ({describe_failure(error)})") from None
         if response.status_code == HTTPStatus.TOO_MANY_REQUESTS:
             raise LmsBusyError("the LMS counts too many requests in this minute")
         if response.status_code in _UNDECIDED:

@@ -22,6 +22,8 @@ from services.console.web.access.rights import Caller, granted
 from services.console.web.access.sessions import Begun
 from shared.config.console import ConsoleSettings, Grant, SignIn
 from shared.errors import BridgeError, ConfigurationError
+from shared.http_client import create_external_client
+from shared.tls import describe_failure
 
 ALGORITHMS: Final = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA"]
 SECONDS: Final = 10.0
@@ -243,11 +245,13 @@ class Provider:
 
     async def _ask(self, method: str, url: str, **options: Any) -> dict[str, Any]:  # noqa: ANN401 - httpx2's own
         try:
-            async with httpx2.AsyncClient(timeout=SECONDS, transport=self._transport) as client:
+            async with create_external_client(timeout=SECONDS, transport=self._transport) as client:
                 answer = await client.request(method, url, **options)
                 said = answer.json() if answer.is_success else None
         except (httpx2.HTTPError, ValueError) as error:
-            raise ProviderUnavailableError(f"the identity provider cannot be asked ({type(error).__name__})") from None
+            raise ProviderUnavailableError(
+                f"the identity provider cannot be asked ({describe_failure(error)})"
+            ) from None
         if answer.status_code in (400, 401) and method == "POST":
             raise SignInError("the identity provider did not take the sign-in's code")
         if not isinstance(said, dict):

@@ -109,7 +109,7 @@ async def test_all_drivers_of_a_site_share_its_limit(tmp_path: Path, monkeypatch
     def away(request: httpx2.Request) -> httpx2.Response:
         return httpx2.Response(503, request=request)
 
-    monkeypatch.setattr(httpx2, "AsyncHTTPTransport", lambda: httpx2.MockTransport(away))
+    monkeypatch.setattr(httpx2, "AsyncHTTPTransport", lambda **_: httpx2.MockTransport(away))
     (tmp_path / "secret").write_text("x")
     client = {"client_id": "esr-bridge", "client_secret_file": tmp_path / "secret"}
     lms = {"driver": "totara-plugin", "url": "https://lms.example", "graphql": client, "calls_per_minute": 600}

@@ -1,0 +1,181 @@
+"""The certificate authorities that every TLS client trusts: the system's, plus the installation's own.
+
+``ESRBRIDGE_CA_FILE`` names the installation's own. OpenSSL reads ``SSL_CERT_FILE`` and ``SSL_CERT_DIR`` *instead of*
+the system's store, which cuts off every public server; here they add to it.
+"""
+
+import atexit
+import os
+import re
+import shutil
+import ssl
+import tempfile
+import threading
+from collections.abc import Iterator
+from functools import cache, lru_cache
+from pathlib import Path
+from typing import Final
+
+import certifi
+
+from shared.errors import ConfigurationError
+from shared.saved.text import MARKS, NotTextError, read_text
+
+CA_FILE_VARIABLE: Final = "ESRBRIDGE_CA_FILE"
+NOT_TRUSTED: Final = "certificate not trusted"
+
+SYSTEM_BUNDLES: Final = (
+    ssl.get_default_verify_paths().openssl_cafile,  # as compiled in, whatever the environment says
+    "/etc/ssl/certs/ca-certificates.crt",  # Debian, Ubuntu
+    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  # Fedora, RHEL
+    "/etc/ssl/ca-bundle.pem",  # SUSE
+    "/etc/ssl/cert.pem",  # Alpine, BSD, macOS
+)
+
+_CERTIFICATE: Final = re.compile(r"-----BEGIN CERTIFICATE-----[\w\s+/=]+-----END CERTIFICATE-----", re.ASCII)
+_HASHED_NAME: Final = re.compile(r"[0-9a-f]{8}\.\d+")
+_BUNDLE_LOCK: Final = threading.Lock()
+
+_Version = tuple[Path, int, int, int]
+"""A file or folder with its inode, size and modification time: the cache key that notices a replaced certificate."""
+
+
+class CaFileError(ConfigurationError):
+    """A file of certificate authorities cannot be used."""
+
+
+def create_ssl_context(ca_file: Path | None = None) -> ssl.SSLContext:
+    """Return a new client context that trusts the system's authorities and the installation's own.
+
+    A connection's own ``ca_file`` pins its server: then only that file is trusted. Raises CaFileError.
+    """
+    if ca_file is not None:
+        return ssl.create_default_context(cadata=_read_ca_file(ca_file))
+    context = ssl.create_default_context(cafile=_find_system_bundle())
+    if own := _read_own_authorities(_list_own_sources()):
+        context.load_verify_locations(cadata=own)
+    return context
+
+
+def get_shared_ssl_context() -> ssl.SSLContext:
+    """Return a cached ``create_ssl_context()``, renewed when a file changes. Callers must not modify it."""
+    return _create_cached_context(_find_system_bundle(), _list_own_sources())
+
+
+def ca_bundle_path() -> Path:
+    """Return a PEM file with all trusted authorities, for libraries that take no context. Raises CaFileError."""
+    system, sources = _find_system_bundle(), _list_own_sources()
+    if not sources:
+        return system
+    with _BUNDLE_LOCK:
+        bundle = _write_bundle(system, sources)
+        if not bundle.exists():  # a cleaner of temporary files removed it from under a long-running process
+            _write_bundle.cache_clear()
+            bundle = _write_bundle(system, sources)
+        return bundle
+
+
+def check_ca_file() -> None:
+    """Raise CaFileError if ``ESRBRIDGE_CA_FILE`` is set and holds no usable certificates."""
+    if name := os.environ.get(CA_FILE_VARIABLE):
+        _read_ca_file(Path(name), f" ({CA_FILE_VARIABLE})")
+
+
+def find_verification_error(error: BaseException) -> ssl.SSLCertVerificationError | None:
+    """Return the failed certificate check that caused an error, however libraries have wrapped it."""
+    return next((cause for cause in _walk_causes(error) if isinstance(cause, ssl.SSLCertVerificationError)), None)
+
+
+def describe_failure(error: BaseException) -> str:
+    """Return why a connection failed, fit for logs and pages: the certificate problem, else the error's class.
+
+    Libraries' own messages are left out, because they may quote URLs, credentials or request data.
+    """
+    if (failure := find_verification_error(error)) is not None:
+        reason = getattr(failure, "verify_message", "")
+        return f"{NOT_TRUSTED}: {reason.rstrip('.')}" if reason else NOT_TRUSTED
+    settings = (cause.sentence for cause in _walk_causes(error) if isinstance(cause, ConfigurationError))
+    return next(settings, type(error).__name__)
+
+
+def _walk_causes(error: BaseException) -> Iterator[BaseException]:
+    pending: list[object] = [error]
+    seen: set[int] = set()
+    while pending:
+        cause = pending.pop()
+        if isinstance(cause, BaseException) and id(cause) not in seen:
+            seen.add(id(cause))
+            yield cause
+            # urllib3 keeps the cause in ``reason`` or ``args``, SQLAlchemy in ``orig``, a group in ``exceptions``.
+            pending += [cause.__context__, cause.__cause__, *cause.args, *getattr(cause, "exceptions", ())]
+            pending += [getattr(cause, "reason", None), getattr(cause, "orig", None)]
+
+
+def _find_system_bundle() -> Path:
+    """Return the system's store; on a machine without one, Mozilla's list."""
+    return next((path for path in map(Path, SYSTEM_BUNDLES) if path.is_file()), Path(certifi.where()))
+
+
+def _list_own_sources() -> tuple[_Version, ...]:
+    system = _find_system_bundle().resolve()
+    names = [os.environ.get(CA_FILE_VARIABLE, ""), os.environ.get("SSL_CERT_FILE", "")]
+    names += os.environ.get("SSL_CERT_DIR", "").split(os.pathsep)
+    versions = []
+    for path in (Path(name) for name in names if name):
+        try:
+            status = path.stat()
+        except OSError:
+            check_ca_file()  # OpenSSL's own variables may name what does not exist; ours may not
+            continue
+        if path.resolve() not in (system, system.parent):
+            versions.append((path, status.st_ino, status.st_size, status.st_mtime_ns))
+    return tuple(versions)
+
+
+@lru_cache(maxsize=1)
+def _read_own_authorities(sources: tuple[_Version, ...]) -> str:
+    check_ca_file()
+    certificates = []
+    for source, *_ in sources:
+        files = [file for file in source.glob("*") if _HASHED_NAME.fullmatch(file.name)] or [source]
+        for file in files:
+            try:
+                certificates.append(_read_ca_file(file))
+            except CaFileError:  # as OpenSSL does with its variables
+                continue
+    return "".join(certificates)
+
+
+def _read_ca_file(path: Path, setting: str = "") -> str:
+    """Return the certificates of a file as plain PEM, without byte order mark, comments or keys."""
+    try:
+        content = path.read_bytes()
+        text = read_text(path) if content.startswith(tuple(MARKS)) else content.decode("ascii", "replace")
+        certificates = "".join(f"{match[0]}\n" for match in _CERTIFICATE.finditer(text))
+        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=certificates)
+    except (OSError, ValueError, NotTextError):  # ssl.SSLError is an OSError
+        raise CaFileError(f"{path}{setting}: no certificates (PEM) can be read from it") from None
+    return certificates
+
+
+@lru_cache(maxsize=1)
+def _create_cached_context(_system: Path, _sources: tuple[_Version, ...]) -> ssl.SSLContext:
+    return create_ssl_context()
+
+
+@cache
+def _create_bundle_folder() -> Path:
+    folder = Path(tempfile.mkdtemp(prefix="esrbridge-ca-"))
+    atexit.register(shutil.rmtree, folder, ignore_errors=True)
+    return folder
+
+
+@lru_cache(maxsize=1)
+def _write_bundle(system: Path, sources: tuple[_Version, ...]) -> Path:
+    """Write under one name for the life of the process, so that a library that keeps the path sees changes."""
+    content = system.read_bytes() + b"\n" + _read_own_authorities(sources).encode()
+    if not _create_bundle_folder().is_dir():
+        _create_bundle_folder.cache_clear()
+    draft = _create_bundle_folder() / "draft.pem"
+    draft.write_bytes(content)
+    return draft.replace(draft.with_name("bundle.pem"))
