@@ -17,6 +17,7 @@ ALLOWED: Final = frozenset(
         "attempts",
         "code",
         "count",
+        "credential",
         "day",
         "error",
         "event",

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 from esrbridge.folder import clock_at, the_one
 from esrbridge.tables import Answer, Tables, with_tables
 from esrbridge.targets.remote import ask, is_url
+from shared.credentials import FOLDER, use_credential
 
 if TYPE_CHECKING:  # reading it takes longer than most questions
     from esrbridge.embedded import Bridge
@@ -93,10 +94,12 @@ class Target:
 
     async def on_tables(self, look: Callable[[Tables], Awaitable[Answer]]) -> Answer:
         """Read something from the folder's tables, of all its trusts."""
-        return await with_tables(self._folder, clock_at(self._now), look)
+        with use_credential(FOLDER):
+            return await with_tables(self._folder, clock_at(self._now), look)
 
     async def on_bridge(self, work: Callable[[Bridge], Awaitable[dict[str, Any]]]) -> dict[str, Any]:
         """Open the folder's bridge and do something with it."""
         from esrbridge.once import with_bridge  # noqa: PLC0415 - see above
 
-        return await with_bridge(self._folder, clock_at(self._now), work)
+        with use_credential(FOLDER):
+            return await with_bridge(self._folder, clock_at(self._now), work)

@@ -46,6 +46,14 @@ from shared.service.runtime import serve
 
 NAME = "ingest"
 
+SENDER_ROUTES: Final = frozenset(
+    {
+        ("POST", "/v1/trusts/{vpd}/completions"),
+        ("POST", "/v1/trusts/{vpd}/non-staff"),
+        ("GET", "/v1/trusts/{vpd}/receipts/{receipt}"),
+    }
+)
+
 LATE_NEWS: Final = 30.0
 """Seconds in which services hear what a file that is accounted for has brought, but for a large backlog."""
 
@@ -73,8 +81,7 @@ def build(context: Context) -> Component:
     judge = Judge(work, sources, policies, archive.path, requests.on_break, bundles=bundles)
     split = Splitter(work, context.broker, sources, archive.path, context.claim_seconds)
     accounts = Accountant(work)
-    # Without the token of a service all are one process: a bridge for a folder, which ends when nothing is left.
-    patience = LATE_NEWS if context.api_token else 0.0
+    patience = 0.0 if context.embedded else LATE_NEWS  # an embedded run ends as soon as it is idle
     answers = Answers(work, profiles, context.files, archive.path, patience)
     watch = Watch(work, trusts, lambda: door.taken)
     nights = Nights(work, trusts, nightly.duties(watch, Purge(work, trusts, archive)), METADATA)
@@ -117,6 +124,7 @@ def build(context: Context) -> Component:
         attention=attention.matters,
         figures=figures.read,
         build_router=build_router,
+        sender_routes=SENDER_ROUTES,
     )
 
 

@@ -23,6 +23,7 @@ from shared.config.console import ConsoleSettings
 from shared.config.lms import LmsSettings
 from shared.config.notices import Place, TimeOfDay
 from shared.config.people import PeopleSettings
+from shared.config.senders import Sender
 
 Vpd = Annotated[str, StringConstraints(pattern=r"^[0-9]{3,4}$")]
 """Virtual Private Database number of an employer: three digits in Generic Outbound files, up to four elsewhere."""
@@ -117,6 +118,8 @@ class TrustConfig(_Section):
     compliance: ComplianceSettings = ComplianceSettings()
     notify: tuple[Place, ...] = ()
     """Who is told what needs somebody."""
+    senders: tuple[Sender, ...] = ()
+    """Tokens for posting this trust's completions and non-staff over HTTP."""
     archive_days: int = Field(default=400, ge=1)
     """How long raw files are kept; their names and checksums are kept for ever."""
 
@@ -130,6 +133,7 @@ class TrustConfig(_Section):
             "lms": self.lms.beside(folder),
             "accounts": self.accounts.beside(folder),
             "notify": tuple(place.beside(folder) for place in self.notify),
+            "senders": tuple(sender.beside(folder) for sender in self.senders),
         }
         return self.model_copy(update={"profile": profile, **parts})
 
@@ -139,6 +143,12 @@ class TrustConfig(_Section):
         twice = [competence for competence, times in said.items() if times > 1]
         if twice:
             raise ValueError(f"competence {twice[0]} is mapped more than once")
+        return self
+
+    @model_validator(mode="after")
+    def _each_sender_once(self) -> Self:
+        if len({sender.name for sender in self.senders}) < len(self.senders):
+            raise ValueError("two of 'senders' have the same name; the audit could not tell them apart")
         return self
 
     @model_validator(mode="after")

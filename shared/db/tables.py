@@ -21,6 +21,8 @@ from sqlalchemy import (
 )
 from sqlalchemy.dialects.postgresql import INT4MULTIRANGE, JSONB
 
+from shared.credentials import get_credential
+
 
 def outbox(metadata: MetaData) -> Table:
     """What a transaction decided to say. One row holds all messages of one trust from one transaction."""
@@ -104,6 +106,11 @@ def nights(metadata: MetaData) -> Table:
         Column("covered_by", Date, comment="a later day that was run for this one too"),
         Index("nights_pending", "due_at", postgresql_where=text("state IN ('due', 'running', 'failed')")),
     )
+
+
+def credential_column() -> Column[str]:
+    """The column that goes with ``who`` in an audit table. Inserts fill it with the credential in use."""
+    return Column("credential", Text, nullable=False, server_default="", default=get_credential)
 
 
 def night_runs(metadata: MetaData) -> Table:

@@ -40,6 +40,8 @@ class Context:
     archive: Path
     settle_seconds: float = 0.0
     claim_seconds: float = 15.0
+    embedded: bool = True
+    """All services share one process, which works on a folder and ends when it is idle."""
     every_record: bool = False
     """Each record travels by itself, also one that is known."""
     lanes: int = 1
@@ -100,6 +102,8 @@ class Component:
     """Lets go of what its jobs still hold between two runs, once they are not run any more."""
     guard: Callable[..., Any] | None = None
     """A FastAPI dependency that decides who may use the router, in place of the check of the one token."""
+    sender_routes: frozenset[tuple[str, str]] = frozenset()
+    """Method and path of the routes that a trust's sender token opens, and that the public port serves."""
     pages: ASGIApp | None = None
     """Pages for people, below the router; they see to themselves who may see them."""
 

@@ -21,6 +21,7 @@ from shared.messaging.rabbitmq import RabbitBroker
 from shared.service.at_work import AtWork
 from shared.service.component import Build, Component, Context
 from shared.service.loops import Loops
+from shared.service.public_port import PublicPortMiddleware, create_public_filter
 from shared.service.server import Server
 from shared.service.settings import Settings, load_settings
 from shared.service.web import Waking, make_face
@@ -49,7 +50,8 @@ def serve(name: str, build: Build) -> None:
         app = make_app(name, build, settings)
     except ConfigurationError as error:
         raise SystemExit(str(error)) from error
-    server = Server(uvicorn.Config(app, host=settings.host, port=settings.port, log_config=None, access_log=False))
+    config = uvicorn.Config(app, host=settings.host, port=settings.port, log_config=None, access_log=False)
+    server = Server(config, settings.public_port)
     server.run()
     if not server.started:
         raise SystemExit(f"{name} did not start; the log says why")
@@ -74,6 +76,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
         archive=settings.archive,
         settle_seconds=settings.settle_seconds,
         claim_seconds=settings.claim_seconds,
+        embedded=False,
         every_record=settings.every_record,
         api_token=settings.api_token,
         lanes=LANES,
@@ -84,6 +87,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
         """Put the routes of what was built in place of the former. Requests under way keep theirs."""
         face = make_face(context, component, loops, follower, settings.api_token)
         app.router.routes = face.routes
+        app.state.is_public = create_public_filter(component, face.routes)
 
     at_work = AtWork(build, context, follower, settings.scan_seconds, show)
 
@@ -102,6 +106,12 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
 
     app = FastAPI(title=f"ESR Bridge: {name}", lifespan=lifespan, openapi_url=None)
     app.add_middleware(Waking, wake=at_work.wake)
+    if settings.public_port is not None:
+        app.add_middleware(
+            PublicPortMiddleware,
+            port=settings.public_port,
+            is_public=lambda scope: app.state.is_public(scope),  # noqa: PLW0108 - replaced with the routes
+        )
     for kind in (DBAPIError, PoolTimeoutError, TransientError, OSError):
         app.add_exception_handler(kind, _explain)
     return app

@@ -7,9 +7,9 @@ case, for example ``esrbridge_database_url``. Everything wrong is refused at sta
 import os
 from datetime import datetime
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated, Any, Self
 
-from pydantic import Field, StringConstraints, ValidationError
+from pydantic import Field, StringConstraints, ValidationError, model_validator
 from pydantic_settings import BaseSettings, SettingsConfigDict
 
 from shared.clock import Clock, FixedClock, SystemClock
@@ -37,8 +37,10 @@ class Settings(BaseSettings):
     """Raw files as they were taken; ingest alone uses it."""
     host: str = "127.0.0.1"
     port: int = Field(default=8000, ge=1, le=65535)
+    public_port: int | None = Field(default=None, ge=1, le=65535)
+    """A second port, which serves only sender routes and pages: the one to publish."""
     api_token: str = ""
-    """Bearer token for the HTTP API; empty means the API answers health and metrics only."""
+    """The services' shared token, which opens every route for every trust; empty means that there is none."""
     log_level: Annotated[str, StringConstraints(pattern=r"^(DEBUG|INFO|WARNING|ERROR)$")] = "INFO"
     scan_seconds: float = Field(default=2.0, gt=0)
     """How often folders are looked at and background jobs run."""
@@ -52,6 +54,12 @@ class Settings(BaseSettings):
     """Which share of traces to keep; see ``shared.tracing``."""
     now: datetime | None = None
     """Stops the business clock at this moment (UK local time): for tests and rehearsals only."""
+
+    @model_validator(mode="after")
+    def _ports_differ(self) -> Self:
+        if self.public_port == self.port:
+            raise ValueError("ESRBRIDGE_PUBLIC_PORT must differ from ESRBRIDGE_PORT")
+        return self
 
     def clock(self) -> Clock:
         """Return the business clock."""

@@ -1,13 +1,10 @@
 """The HTTP routes every service has, and who may use the others."""
 
 import asyncio
-import secrets
 from collections import Counter
 from collections.abc import Callable
-from typing import Annotated
 
-from fastapi import APIRouter, Depends, FastAPI, HTTPException, Response
-from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
+from fastapi import APIRouter, Depends, FastAPI, Response
 from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
 from sqlalchemy import text
 from starlette.types import ASGIApp, Receive, Scope, Send
@@ -16,6 +13,7 @@ from shared.errors import ConfigurationError
 from shared.nights.api import make_nights_router
 from shared.retelling.api import make_retelling_router
 from shared.service.attention import make_attention_router
+from shared.service.authentication import create_token_guard
 from shared.service.component import Component, Context
 from shared.service.loops import Loops
 from shared.settings.follower import Follower
@@ -42,7 +40,8 @@ def make_face(context: Context, component: Component, loops: Loops, follower: Fo
     docs, redoc = ("/docs", "/redoc") if component.pages is None else (None, None)
     face = FastAPI(title=f"ESR Bridge: {component.name}", docs_url=docs, redoc_url=redoc)
     face.include_router(health_routes(component.name, context, loops, follower))
-    entitled = [Depends(component.guard or token_check(token))]
+    guard = component.guard or create_token_guard(token, follower.config.trusts, component.sender_routes)
+    entitled = [Depends(guard)]
     face.include_router(component.router, dependencies=entitled)
     if component.guard is None:
         face.include_router(make_attention_router(component, lambda: follower.config.trusts), dependencies=entitled)
@@ -118,15 +117,3 @@ async def _database(context: Context) -> dict[str, str]:
     except Exception as error:  # noqa: BLE001 - whatever it is, the database is of no use
         return {"database": code_of(error)}
     return {}
-
-
-def token_check(token: str) -> Callable[[HTTPAuthorizationCredentials | None], None]:
-    """Return the check that every other route depends on."""
-    bearer = HTTPBearer(auto_error=False)
-
-    def check(given: Annotated[HTTPAuthorizationCredentials | None, Depends(bearer)]) -> None:
-        """Deny by default: without a configured token nobody is let in."""
-        if not token or given is None or not secrets.compare_digest(given.credentials.encode(), token.encode()):
-            raise HTTPException(401, "a valid bearer token is needed", headers={"WWW-Authenticate": "Bearer"})
-
-    return check

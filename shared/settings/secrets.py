@@ -1,12 +1,14 @@
 """Whether the secret files that a trust's settings name can be used. What is in them is told to nobody."""
 
-from collections.abc import Callable, Iterator
+import os
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
 
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.connections import Connection
 from shared.config.reading import TrustSection
+from shared.config.senders import Sender, read_sender_tokens
 from shared.errors import ConfigurationError
 from shared.saved.secrets import read_secret
 from shared.tls import create_ssl_context
@@ -24,6 +26,28 @@ def with_secrets(section: TrustSection, folder: Path) -> TrustSection:
         except ConfigurationError as error:
             section = section.with_fault(error.sentence, "Put the secret there, for this account to read.", key)
     return section
+
+
+def check_secrets(sections: Sequence[TrustSection], folder: Path) -> tuple[TrustSection, ...]:
+    """Return the sections with a fault for each secret that cannot be used, or that opens more than its trust."""
+    trusts = [section.trust.beside(folder) for section in sections if section.trust]
+    listed = [(trust.vpd, sender) for trust in trusts for sender in trust.senders if _is_readable(sender)]
+    _, problems = read_sender_tokens(listed, os.environ.get("ESRBRIDGE_API_TOKEN", "").strip())
+    checked = []
+    for section in sections:
+        result = with_secrets(section, folder)
+        for problem in (problem for vpd, _, problem in problems if vpd == section.vpd):
+            result = result.with_fault(problem, "Make a new token for this sender.", "senders")
+        checked.append(result)
+    return tuple(checked)
+
+
+def _is_readable(sender: Sender) -> bool:
+    try:
+        sender.read_token()
+    except ConfigurationError:  # ``with_secrets`` reports it
+        return False
+    return True
 
 
 def prove_secrets(config: BridgeConfig) -> None:
@@ -44,6 +68,8 @@ def _uses(trust: TrustConfig) -> Iterator[Use]:
     for key, path in _files(trust):
         if path is not None:
             yield key, partial(read_secret, path)
+    for number, sender in enumerate(trust.senders):
+        yield f"senders.{number}.token_file", sender.read_token
     directory = trust.accounts.directory
     if directory.url and directory.ca_file is not None:
         yield "accounts.directory.ca_file", partial(create_ssl_context, directory.ca_file)

@@ -59,6 +59,7 @@ async def running(
     follows: bool = False,
     claim_seconds: float = 15.0,
     every_record: bool = False,
+    public_port: int | None = None,
 ) -> AsyncIterator[Running]:
     """``follows``: it works by ``bridge.yaml`` in ``files``, and by what becomes of it."""
     settings = Settings(
@@ -74,6 +75,7 @@ async def running(
         settle_seconds=0,
         claim_seconds=claim_seconds,
         every_record=every_record,
+        public_port=public_port,
     )
     if not follows:
         config = config or BridgeConfig(trusts=tuple(TrustConfig(vpd=vpd) for vpd in TRUSTS))

@@ -11,6 +11,7 @@ from urllib.parse import quote
 import httpx2
 
 from shared.config.console import ServiceAddresses
+from shared.credentials import get_relay_headers
 from shared.errors import BridgeError
 from shared.http_client import create_internal_client
 from shared.tls import describe_failure
@@ -86,7 +87,7 @@ class Reads:
 
     async def _call(self, method: str, service: str, url: str, **more: Any) -> httpx2.Response:  # noqa: ANN401 - JSON
         try:
-            return await self._clients[service].request(method, url, **more)
+            return await self._clients[service].request(method, url, headers=get_relay_headers(), **more)
         except (httpx2.HTTPError, OSError) as error:
             raise ReadError(f"{service} does not answer ({describe_failure(error)})") from None
 

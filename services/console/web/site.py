@@ -23,6 +23,7 @@ from services.console.web.access.sessions import Session, Sessions, hashed
 from services.console.web.reads import Reads
 from shared.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
+from shared.credentials import SIGN_IN, use_credential
 from shared.db.engine import Reader
 from shared.db.unit import Work
 from shared.saved.text import NotTextError
@@ -197,7 +198,8 @@ def endpoint(site: Site, method: str, path: str, page: Page) -> Callable[[Reques
             if method == "POST":
                 visit.form, visit.sent = await _form(request)
                 _check_form(visit)
-            return await page(visit)
+            with use_credential(SIGN_IN):
+                return await page(visit)
         except PageError as error:
             return error_page(visit, error.status, error.sentence)
 

@@ -3,7 +3,7 @@
 from starlette.types import ASGIApp
 
 from services.console.web.access.demo import DemoAccounts
-from services.console.web.access.guard import Guard, api_guard, machines
+from services.console.web.access.guard import api_guard, machines
 from services.console.web.access.sessions import Sessions
 from services.console.web.app import make_pages, provider_of
 from services.console.web.reads import Reads, over_http
@@ -12,6 +12,7 @@ from shared.clock import Clock
 from shared.config import BridgeConfig
 from shared.db.engine import Reader
 from shared.db.unit import Work
+from shared.service.authentication import Guard
 from shared.service.component import Context
 
 

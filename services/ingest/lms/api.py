@@ -5,19 +5,21 @@ from pathlib import Path as FilePath
 from typing import Annotated, Any, Final
 
 import msgspec
+import structlog
 from fastapi import APIRouter, HTTPException, Path, Query, Request
 from fastapi.responses import JSONResponse
-from sqlalchemy import select
+from sqlalchemy import insert, select
 
 from services.ingest import store
 from services.ingest.arrival.keeping import Archived, keep
 from services.ingest.lms.batch import MOST, Batch, BatchFault, TooManyError, file_name, read_batch
 from services.ingest.lms.versions import version_of
-from services.ingest.schema import FILES
+from services.ingest.schema import ACTIONS, FILES
 from services.ingest.store import Arrival
 from services.ingest.towards_esr import store as answers_store
 from shared.accounting import Fate, LineFate
 from shared.config import BridgeConfig
+from shared.credentials import get_credential
 from shared.db.engine import Reader
 from shared.db.ledger import Ledger
 from shared.db.unit import Work
@@ -58,6 +60,8 @@ _BODY: Final[dict[str, Any]] = {
     "responses": {"404": {"description": "Unknown trust"}, "413": {"description": "Too large a request"}},
 }
 
+log = structlog.get_logger(__name__)
+
 
 def add_completion_routes(router: APIRouter, context: Context, archived: Archived) -> None:
     """Add the routes for completions by HTTP to those of one trust."""
@@ -86,6 +90,7 @@ async def answer(
         said = {"detail": "nothing was taken; every fault is listed", "faults": msgspec.to_builtins(batch)}
         return JSONResponse(said, 422)
     batch = await _keep(work, archived, vpd, origin, batch)
+    log.info("batch accepted", vpd=vpd, file=batch.name, records=batch.records, credential=get_credential())
     url = f"/v1/trusts/{vpd}/receipts/{batch.receipt}"
     taken = {"receipt": batch.receipt, "records": batch.records, "status_url": url}
     return JSONResponse(taken, 202, headers={"Location": url})
@@ -103,11 +108,14 @@ async def body_of(request: Request) -> bytes:
 
 async def _keep(work: Work, archived: Archived, vpd: str, origin: str, batch: Batch) -> Batch:
     """Keep the batch's file, and return it as it is kept. A sender whose answer was lost sends again, without harm."""
+    now = work.clock.now()
     async with work.unit() as unit:
         batch = await version_of(unit.connection, archived, vpd, origin, batch)
         # No time of change: a batch that comes again is a sender's retry, not another file of the same name.
         arrival = Arrival(vpd, batch.name, batch.sha256, origin, len(batch.content), mtime_ns=0)
-        await keep(unit, archived, arrival, batch.content, work.clock.now())
+        await keep(unit, archived, arrival, batch.content, now)
+        action = {"vpd": vpd, "file": batch.name, "sha256": batch.sha256, "at": now, "action": "send", "why": ""}
+        await unit.connection.execute(insert(ACTIONS).values(action | {"who": get_credential()}))
     return batch
 
 

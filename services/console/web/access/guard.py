@@ -1,19 +1,17 @@
 """Who may use the console's API: machines with a token, by the same rights as people on pages."""
 
-import secrets
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass
-from typing import Annotated, Final
+from typing import Final
 
-from fastapi import Depends, HTTPException, Request
-from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
+from fastapi import HTTPException, Request
 
 from services.console.web.access.rights import API, BRIDGE_TOKEN_ROLES, ROLES, Caller, Right, granted
 from shared.config.console import ConsoleSettings
+from shared.credentials import SHARED_TOKEN, use_credential
 from shared.errors import ConfigurationError
 from shared.saved.secrets import read_secret
-
-Guard = Callable[[Request, HTTPAuthorizationCredentials | None], Awaitable[None]]
+from shared.service.authentication import Bearer, Guard, create_unauthorized_error, get_route, is_same_token
 
 _BRIDGE_RIGHTS: Final = frozenset(right for role in BRIDGE_TOKEN_ROLES for right in ROLES[role])
 
@@ -47,19 +45,20 @@ def api_guard(bridge_token: str, known: Sequence[Machine]) -> Guard:
     ``bridge_token`` is the one token that services share. Whoever has it may say in whose name it acts, so it may
     do no more than ``BRIDGE_TOKEN_ROLES``. A machine acts in its own name.
     """
-    bearer = HTTPBearer(auto_error=False)
 
-    async def check(request: Request, given: Annotated[HTTPAuthorizationCredentials | None, Depends(bearer)]) -> None:
+    async def check(request: Request, given: Bearer) -> AsyncIterator[None]:
         """Deny by default: no token, no right, no route in the table."""
         token = given.credentials if given is not None else ""
-        caller = next((one.caller for one in known if _same(token, one.token)), None)
-        if caller is None and not _same(token, bridge_token):
-            raise HTTPException(401, "a valid bearer token is needed", headers={"WWW-Authenticate": "Bearer"})
-        right = API.get((request.method, getattr(request.scope.get("route"), "path", "")))
+        caller = next((one.caller for one in known if is_same_token(token, one.token)), None)
+        if caller is None and not is_same_token(token, bridge_token):
+            raise create_unauthorized_error()
+        right = API.get(get_route(request))
         if not _entitled(right, caller, str(request.path_params.get("vpd", ""))):
             raise HTTPException(403, "this token is not entitled to that")
         if caller is not None and request.method != "GET":
             await _in_own_name(request, caller)
+        with use_credential(SHARED_TOKEN if caller is None else f"token:{caller.who}"):
+            yield
 
     return check
 
@@ -77,7 +76,3 @@ async def _in_own_name(request: Request, caller: Caller) -> None:
         return  # the route itself says what is wrong with it
     if isinstance(said, dict) and said.get("who", caller.who) != caller.who:
         raise HTTPException(403, f"this token acts as {caller.who} and as nobody else")
-
-
-def _same(given: str, wanted: str) -> bool:
-    return bool(wanted) and secrets.compare_digest(given.encode(), wanted.encode())

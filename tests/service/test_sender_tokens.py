@@ -1,0 +1,125 @@
+"""A sender token opens three routes of one trust, and the public port serves nothing but those and the pages."""
+
+import asyncio
+import re
+
+import httpx2
+import pytest
+import uvicorn
+
+from esrbridge.local.processes import free_ports
+from services.ingest.main import SENDER_ROUTES
+from shared.config import BridgeConfig
+from shared.db.engine import make_engine
+from shared.db.releases import SERVICES
+from shared.service.server import Server
+from tests.service.harness import TOKEN, bearer, running
+from tests.service.ingest.test_completions_api import item
+from tests.service.test_service_apis import api_routes
+from tests.service.test_settings_in_force import write
+from tests.support.waiting import eventually
+
+OLD, NEW, OTHER = (f"a-sender-token-for-tests-{name}" for name in ("old", "new", "other"))
+
+
+@pytest.fixture
+def start(module_database, passwords, rabbitmq_url, tmp_path):
+    for name, token in {"old": OLD, "new": NEW, "other": OTHER}.items():
+        (tmp_path / name).write_text(token + "\n")
+
+    def start_service(service, **options):
+        trusts = [trust("991", tmp_path / "old"), trust("992", tmp_path / "other")]
+        config = None if options.get("follows") else BridgeConfig.model_validate({"trusts": trusts})
+        login = {"database": module_database, "password": passwords[service], "broker": rabbitmq_url}
+        return running(service, **login, files=tmp_path, config=config, **options)
+
+    return start_service
+
+
+def trust(vpd, *files):
+    return {"vpd": vpd, "senders": [{"name": f"lms-{n}", "token_file": str(file)} for n, file in enumerate(files)]}
+
+
+def list_routes(app):
+    return [(method, route.path) for route in api_routes(app.routes) for method in route.methods]
+
+
+def fill(path, vpd):
+    return re.sub(r"\{.*?\}", "0" * 32, path.replace("{vpd}", vpd))
+
+
+@pytest.mark.parametrize("service", SERVICES)
+async def test_a_sender_token_opens_only_the_sender_routes_of_its_own_trust(start, service):
+    async with start(service) as started:
+        opened = set()
+        for method, path in list_routes(started.app):
+            for vpd in ("991", "992") if path.startswith("/v1") else ():
+                response = await started.stranger.request(method, fill(path, vpd), headers=bearer(OLD), json={})
+                if response.status_code not in (401, 403):
+                    opened.add((vpd, method, path))
+    assert opened == ({("991", *route) for route in SENDER_ROUTES} if service == "ingest" else set())
+    assert {path.split("/")[4] for _, path in SENDER_ROUTES} == {"completions", "non-staff", "receipts"}
+
+
+async def test_a_batch_is_recorded_under_the_token_that_sent_it(start, module_database):
+    async with start("ingest") as ingest:
+        for number, token in enumerate((OLD, TOKEN)):
+            batch = {"completions": [item("991", number)]}
+            sent = await ingest.stranger.post("/v1/trusts/991/completions", json=batch, headers=bearer(token))
+            receipt = await ingest.stranger.get(sent.json()["status_url"], headers=bearer(OLD))
+            assert (sent.status_code, receipt.json()["records"]) == (202, 1)
+        assert (await ingest.stranger.get(sent.json()["status_url"], headers=bearer(OTHER))).status_code == 403
+    engine = make_engine(module_database, name="test")
+    async with engine.connect() as connection:
+        rows = await connection.exec_driver_sql("SELECT who FROM ingest.actions WHERE action = 'send' ORDER BY id")
+    await engine.dispose()
+    assert rows.scalars().all() == ["sender:lms-0", "shared-token"]
+
+
+async def test_tokens_are_rotated_without_a_restart_and_a_broken_one_stops_no_other(start, tmp_path):
+    write(tmp_path, trust("991", "old"))
+    async with start("ingest", follows=True) as ingest:
+
+        async def list_accepted():
+            url = f"/v1/trusts/991/receipts/{'0' * 32}"
+            responses = {token: await ingest.stranger.get(url, headers=bearer(token)) for token in (OLD, NEW, OTHER)}
+            return [token for token, response in responses.items() if response.status_code == 404]
+
+        assert await list_accepted() == [OLD]
+        write(tmp_path, trust("991", "old", "new"), trust("992", "missing"))
+        await eventually(list_accepted, lambda tokens: tokens == [OLD, NEW])
+        (tmp_path / "old").write_text(OTHER)
+        await eventually(list_accepted, lambda tokens: tokens == [NEW, OTHER])
+        write(tmp_path, trust("991", "old", "new"), trust("992", "other"))  # two trusts list one token
+        await eventually(list_accepted, lambda tokens: tokens == [NEW])
+
+
+@pytest.mark.parametrize("service", ["ingest", "console"])
+async def test_the_public_port_serves_only_sender_routes_and_pages(start, service):
+    port, public_port = free_ports(2)
+    async with start(service, public_port=public_port) as started:
+        server = Server(uvicorn.Config(started.app, port=port, lifespan="off", log_config=None), public_port)
+        serving = asyncio.create_task(server.serve())
+        try:
+            async with httpx2.AsyncClient(base_url=f"http://127.0.0.1:{public_port}", trust_env=False) as client:
+                await eventually(lambda: client.get("/health/serving"), bool, ignoring=httpx2.ConnectError)
+                served = set()
+                more = ("/docs", "/openapi.json", "/metrics/", "//metrics", "/%6detrics", "/accessibility")
+                for method, path in (*list_routes(started.app), *(("GET", path) for path in more)):
+                    url = f"http://127.0.0.1:{public_port}{fill(path, '991')}"
+                    if (await client.request(method, url, headers={"Host": f"127.0.0.1:{port}"})).status_code != 404:
+                        served.add((method, path))
+                assert (await client.get(f"http://127.0.0.1:{port}/metrics")).status_code == 200
+        finally:
+            server.should_exit = True
+            await serving
+    expected = SENDER_ROUTES if service == "ingest" else {("GET", "/accessibility")}
+    assert served == {*expected, ("GET", "/health/serving")}
+
+
+async def test_a_service_without_the_shared_token_is_not_taken_for_an_embedded_one(start, monkeypatch):
+    waits = []
+    monkeypatch.setattr("services.ingest.main.Answers.__init__", lambda _, *arguments: waits.append(arguments[-1]))
+    monkeypatch.setattr("services.ingest.main.Answers.run", lambda _: asyncio.sleep(0, 0))
+    async with start("ingest", token=""):
+        assert waits == [30.0]

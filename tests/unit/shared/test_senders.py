@@ -1,0 +1,33 @@
+"""``esrbridge check`` finds sender tokens that cannot be used or that open too much."""
+
+import pytest
+import yaml
+
+from shared.config.reading import read_settings
+from shared.settings.secrets import check_secrets
+
+TOKEN = "canary-token-of-a-sender"
+
+
+@pytest.mark.parametrize(
+    ("content", "expected"),
+    [
+        (TOKEN + "-2", {}),
+        (None, {"992": "cannot be read"}),
+        ("canary", {"992": "fewer than 20 characters"}),
+        (TOKEN + "£", {"992": "use ASCII"}),
+        (TOKEN + "-shared", {"992": "shared token"}),
+        (TOKEN, {"991": "another trust", "992": "another trust"}),
+    ],
+)
+def test_each_unfit_token_is_a_fault_of_its_trust(tmp_path, monkeypatch, content, expected):
+    monkeypatch.setenv("ESRBRIDGE_API_TOKEN", TOKEN + "-shared")
+    (tmp_path / "991").write_text(TOKEN)
+    if content:
+        (tmp_path / "992").write_text(content)
+    trusts = [{"vpd": vpd, "senders": [{"name": "lms", "token_file": vpd}]} for vpd in ("991", "992")]
+    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts}))
+    sections = check_secrets(read_settings(tmp_path / "bridge.yaml").sections, tmp_path)
+    faults = [(section.vpd, str(fault)) for section in sections for fault in section.faults]
+    assert [vpd for vpd, _ in faults] == list(expected)
+    assert all(expected[vpd] in text and "canary" not in text.replace(str(tmp_path), "") for vpd, text in faults)
