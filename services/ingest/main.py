@@ -4,9 +4,9 @@ from typing import Final
 
 from fastapi import APIRouter
 
-from services.ingest import attention, figures, nightly
+from services.ingest import attention, figures, lost_letters, nightly
 from services.ingest.api import make_router
-from services.ingest.arrival import regain
+from services.ingest.arrival import regain, reingest
 from services.ingest.arrival.archive import Archive, Purge
 from services.ingest.arrival.collect import JOB, Collector
 from services.ingest.arrival.door import Door
@@ -75,6 +75,7 @@ def build(context: Context) -> Component:
     door = Door(work, sources, context.files, archive, context.settle_seconds)
     collector = Collector(work, context.config, context.files, context.settle_seconds, door.would_lose)
     lost = Regain(work, sources, context.files, archive)
+    restored = reingest.ArchiveReingester(work, [trust.vpd for trust in trusts], archive)
     requests = Requests(work, profiles, context.files)
     policies = {trust.vpd: policy_of(trust.calendar, profiles[trust.vpd]) for trust in trusts}
     bundles = not context.every_record
@@ -97,24 +98,26 @@ def build(context: Context) -> Component:
         await split.start_over()
         return 0
 
-    telling = Retelling(context.work, context.broker, context.config.trusts, TELLERS, METADATA)
+    letters = lost_letters.DeadLetterRebuilder(work.ledger, sources, archive.path)
+    telling = Retelling(work, context.broker, trusts, TELLERS | {lost_letters.PART: letters}, METADATA)
     return Component(
         name=NAME,
         work=work,
         consumers=(Consumer(context.broker, QUEUE, accounts.on_outcomes, work.give_up, lanes=context.lanes),),
         jobs=(
+            Job(reingest.JOB, restored.run, lambda: restored.waiting, seldom=True),
             Job(JOB, collector.run, lambda: collector.waiting),
             Job(completions.JOB, moodle.run, lambda: moodle.waiting),
             Job(listing.JOB, competencies.run, lambda: competencies.waiting),
             Job(standings.JOB, totara.run, lambda: totara.waiting),
-            Job("door", door.run),
+            Job("door", restored.precede(door.run)),
             Job(regain.JOB, lost.run, lambda: lost.waiting, seldom=True),
-            Job("judge", judge.run, prompt=True),
+            Job("judge", restored.precede(judge.run), prompt=True),
             Job("split", split.run, prompt=True),
             Job(stalled.JOB, stalled.Stalled(work, context.broker).run),
             Job("answers", answers.run, prompt=True),
             Job("requests", requests.deliver),
-            Job("calendar", watch.run),
+            Job("calendar", restored.precede(watch.run)),
             Job(runner.JOB, nights.run, lambda: nights.waiting),
             Job(retelling.JOB, telling.run),
         ),

@@ -78,6 +78,7 @@ class Origin:
     """A file whose records become messages. What their ids and traces have in common is worked out once."""
 
     def __init__(self, vpd: str, file: str, number: int) -> None:
+        self.vpd, self.file, self.number = vpd, file, number
         self._cause = hashlib.blake2b(f"{vpd}\x1f{file}\x1f{number}\x1f".encode(), digest_size=16)
         self._trace = trace_of(vpd, file, 0)[: -len("0000000000000001-00")]
 

@@ -1,17 +1,22 @@
-"""After the database was restored from a backup: what left for ESR meanwhile keeps its numbers and references."""
+"""After a database restore: archived files are ingested again, and no number or reference is used twice."""
 
+import os
 import shutil
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import timedelta
 from pathlib import Path
+from typing import Any
 
+import httpx2
 import pytest
+from fastapi import FastAPI
 
-from esrbridge.embedded import STATE
+from esrbridge.embedded import STATE, archive_of
 from esrbridge.once import log_file
 from tests.e2e import story
-from tests.e2e.trusts import open_trust
+from tests.e2e.trusts import Trust, open_trust
 
 VPD = "999"
 HEADER = "reference,user_idnumber,certification_idnumber,completed_at,expires_on,course_idnumber,method"
@@ -54,10 +59,100 @@ async def test_after_a_restore_no_number_and_no_reference_is_used_twice(tmp_path
             new = {path.name: path.read_bytes() for path in outbox.iterdir()}
             assert before.items() <= new.items() or collected
 
-            # ESR's answer to Fern's completion, which the database has forgotten, does not confirm Rowan's.
-            assert report["completions"] == {"sent": 1}
+            # Fern's completion comes back from the archive. ESR's answer to the forgotten file confirms neither.
+            assert report["completions"] == {"sent": 2}
             second = trust.sent("CMP")[-1]
             assert second[0][1] == f"CS_{VPD}_CST_CMP_20260303_00000002.DAT"
             assert second[0][4] == first[0][5]  # its window begins where that of the forgotten file ended
             assert {line[1] for line in first[1:-1]}.isdisjoint(line[1] for line in second[1:-1])
             assert trust.sent("CTC")[0 if collected else 2][0][1][-12:] == "00000003.DAT"
+
+
+async def call_ingest(trust: Trust, method: str, path: str, **options: Any) -> httpx2.Response:
+    app = FastAPI()
+    app.include_router(trust.bridge.components["ingest"].router)
+    async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://ingest") as client:
+        return await client.request(method, f"/v1/trusts/{VPD}/{path}", **options)
+
+
+async def list_volunteers(trust: Trust) -> list[str]:
+    accounts = (await trust.held())["accounts"]
+    return sorted(name for name in ("Thistledown", "Older", "Newer") if name in repr(accounts))
+
+
+@pytest.mark.parametrize("with_records", [True, False], ids=["archived by this release", "by an earlier release"])
+async def test_batches_that_had_a_receipt_reach_esr_and_the_lms_after_a_restore(
+    tmp_path: Path, *, with_records: bool
+) -> None:
+    (tmp_path / STATE).mkdir()
+    completion = dict(zip(HEADER.split(","), ROWANS.split(","), strict=True))
+    volunteer = {
+        "reference": "V-1",
+        "kind": "volunteer",
+        "first_name": "Ash",
+        "last_name": "Thistledown",
+        "start": "2026-01-05",
+    }
+    with log_file(tmp_path):
+        async with open_trust(tmp_path, VPD) as trust:
+            trust.put(story.FULL, story.sample(VPD, story.FULL))
+            trust.put(story.FIRST_CHANGES, story.sample(VPD, story.FIRST_CHANGES))
+            await trust.night()
+        with restored(tmp_path):
+            async with open_trust(tmp_path, VPD) as trust:
+                responses = [
+                    await call_ingest(trust, "POST", "completions", json={"completions": [completion]}),
+                    await call_ingest(trust, "POST", "non-staff", json={"people": [volunteer]}),
+                ]
+                assert [response.status_code for response in responses] == [202, 202], responses[1].text
+        if not with_records:
+            shutil.rmtree(archive_of(tmp_path) / VPD / "arrivals", ignore_errors=True)
+
+        async with open_trust(tmp_path, VPD) as trust:
+            await trust.night()
+            for response in responses:
+                receipt = await call_ingest(trust, "GET", f"receipts/{response.json()['receipt']}")
+                assert (receipt.status_code, receipt.json().get("accounted", {}).get("applied")) == (200, 1)
+            assert await list_volunteers(trust) == ["Thistledown"]
+            [sent] = trust.sent("CMP")
+            assert [("9000002" in line) for line in sent[1:-1]] == [True]
+
+
+async def test_files_that_left_their_folder_are_ingested_again_in_their_order(tmp_path: Path) -> None:
+    (tmp_path / STATE).mkdir()
+    staff = tmp_path / VPD / "from-trust" / "staff.csv"
+    staff.parent.mkdir(parents=True)
+    with log_file(tmp_path):
+        async with open_trust(tmp_path, VPD) as trust:
+            trust.put(story.FULL, story.sample(VPD, story.FULL))
+            await trust.night()
+        with restored(tmp_path):
+            async with open_trust(tmp_path, VPD) as trust:
+                changes = trust.put(story.FIRST_CHANGES, story.sample(VPD, story.FIRST_CHANGES))
+                for second, name in enumerate(("Older", "Newer"), start=1000):
+                    staff.write_text(
+                        f"reference,kind,start,first_name,last_name\nV-1,volunteer,2026-01-05,Ash,Thistledown {name}\n"
+                    )
+                    os.utime(staff, (second, second))
+                    before = await trust.night()
+        changes.unlink()
+
+        async with open_trust(tmp_path, VPD) as trust:
+            after = await trust.night()
+            assert await list_volunteers(trust) == ["Newer", "Thistledown"]
+    keys = ("name", "status", "repeats", "received_at", "accounted")
+    assert [[file[key] for key in keys] for file in after["files"]] == [
+        [file[key] for key in keys] for file in before["files"]
+    ]
+
+
+async def test_a_purged_file_leaves_no_record_of_its_name_in_the_archive(tmp_path: Path) -> None:
+    (tmp_path / STATE).mkdir()
+    with log_file(tmp_path):
+        async with open_trust(tmp_path, VPD, archive_days=1) as trust:
+            trust.put(story.FULL, story.sample(VPD, story.FULL))
+            await trust.night()
+            assert len(list(archive_of(tmp_path).glob("*/arrivals/*"))) == 1
+            trust.clock.set(trust.clock.now() + timedelta(days=3))
+            await trust.night()
+    assert list(archive_of(tmp_path).glob("*/arrivals/*")) == []

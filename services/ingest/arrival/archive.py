@@ -15,6 +15,7 @@ import structlog
 from sqlalchemy import Row, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.ingest.arrival.records import prune_records
 from services.ingest.schema import FILES
 from services.ingest.store import is_arrival
 from shared import events
@@ -31,10 +32,14 @@ log = structlog.get_logger(__name__)
 
 
 class Archive:
-    """A folder a trust: ``<sha256>.dat`` for each file taken, ``answers/`` for confirmations as they were sent."""
+    """One folder per trust: ``<sha256>.dat`` for each file, its arrival records, and confirmations in ``answers/``."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
+
+    def folder(self, vpd: str) -> Path:
+        """Return a trust's folder."""
+        return self._folder / vpd
 
     def path(self, vpd: str, sha256: str) -> Path:
         """Return where a file's bytes are kept."""
@@ -80,8 +85,9 @@ class Archive:
         return temporary, digest.hexdigest()
 
     def clear(self, vpd: str, before: datetime) -> None:
-        """Remove unfinished copies, and confirmations that were written before a moment."""
+        """Remove unfinished copies, the records of purged files, and confirmations written before a time."""
         folder = self._folder / vpd
+        prune_records(folder)
         for part in folder.glob(".*.part"):
             if time.time() - part.stat().st_mtime > LEFT_BEHIND_SECONDS:
                 part.unlink(missing_ok=True)

@@ -12,6 +12,7 @@ import structlog
 from services.ingest import store
 from services.ingest.arrival import versions
 from services.ingest.arrival.archive import Archive
+from services.ingest.arrival.records import write_record
 from services.ingest.source import Source
 from services.ingest.store import Arrival
 from shared import events
@@ -134,7 +135,10 @@ class Door:
         async with self._work.unit() as unit:
             arrival = await versions.named(unit.connection, found)
             name = arrival.name
-            outcome = await store.add(unit.connection, arrival, self._work.clock.now())
+            now = self._work.clock.now()
+            outcome = await store.add(unit.connection, arrival, now)
+            if outcome in (store.NEW, store.REGAINED):
+                await asyncio.to_thread(write_record, self._archive.path(vpd, sha256), arrival, now)
             cause = events.Cause("", name, 0)
             if outcome == store.NEW:
                 unit.emit(events.FileReceived(vpd=vpd, cause=cause, status="received"), name, sha256)

@@ -6,6 +6,7 @@ from datetime import datetime
 from pathlib import Path
 
 from services.ingest import store
+from services.ingest.arrival.records import write_record
 from services.ingest.store import Arrival
 from shared import events
 from shared.db.unit import Unit
@@ -18,12 +19,14 @@ Archived = Callable[[str, str], Path]
 async def keep(unit: Unit, archived: Archived, arrival: Arrival, content: bytes, moment: datetime) -> None:
     """Note the file and archive it, the latter before the former is committed: nothing accepted can be lost.
 
-    A death in between leaves bytes in the archive that nobody knows of. Two who bring the same file at once wait for
-    each other at its row, so one of them writes.
+    After a crash in between, the file is ingested from the archive. Two who bring the same file at once wait for each
+    other at its row, so one of them writes.
     """
     outcome = await store.add(unit.connection, arrival, moment)
     if outcome == store.NEW:
         said = events.FileReceived(vpd=arrival.vpd, cause=events.Cause("", arrival.name, 0), status="received")
         unit.emit(said, arrival.name, arrival.sha256)
     if outcome in (store.NEW, store.REGAINED):
-        await asyncio.to_thread(put_file, archived(arrival.vpd, arrival.sha256), content)
+        path = archived(arrival.vpd, arrival.sha256)
+        await asyncio.to_thread(put_file, path, content)
+        await asyncio.to_thread(write_record, path, arrival, moment)

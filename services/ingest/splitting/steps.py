@@ -87,21 +87,25 @@ class StepReader:
         return step
 
     def _message(self, line: Line) -> Message:
-        turn = self._turn
-        kept = TRACER.of_record(turn.vpd, turn.stream, turn.number, line.fields)
-        message = Message(
-            exchange=self._exchange,
-            type=line.type,
-            message_id=self._origin.message_id(line.line),
-            vpd=turn.vpd,
-            body=records.encode(dict(sorted(line.fields.items())) if line.key else line.fields),
-            stream=turn.stream,
-            file=turn.name,
-            file_no=turn.number,
-            line=line.line,
-            timestamp=self._timestamp,
-            traceparent=kept or self._origin.trace(line.line),
-        )
-        if kept:
+        trace = TRACER.of_record(self._turn.vpd, self._turn.stream, self._turn.number, line.fields)
+        message = build_message(line, self._exchange, self._turn.stream, self._origin, self._timestamp, trace)
+        if trace:
             TRACER.sent(message)
         return message
+
+
+def build_message(line: Line, exchange: str, stream: str, origin: Origin, timestamp: int, trace: str = "") -> Message:
+    """Return the message of one record. ``trace``: its trace parent, if its trace is sampled."""
+    return Message(
+        exchange=exchange,
+        type=line.type,
+        message_id=origin.message_id(line.line),
+        vpd=origin.vpd,
+        body=records.encode(dict(sorted(line.fields.items())) if line.key else line.fields),
+        stream=stream,
+        file=origin.file,
+        file_no=origin.number,
+        line=line.line,
+        timestamp=timestamp,
+        traceparent=trace or origin.trace(line.line),
+    )

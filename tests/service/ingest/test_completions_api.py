@@ -72,7 +72,7 @@ async def adding_up(running: Running, url: str) -> dict[str, Any]:
 
 
 def archived(folder: Path) -> list[str]:
-    return sorted(path.name for path in (folder / "archive").glob("*/*"))
+    return sorted(path.name for path in (folder / "archive").glob("*/*") if path.is_file())
 
 
 @pytest.fixture

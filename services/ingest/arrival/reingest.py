@@ -1,0 +1,148 @@
+"""Ingests again what the archive holds and the database lacks, as after a restore from a backup.
+
+Files without a number of their own are applied in order of arrival. So this has to run before the folders are scanned
+and before any file is checked: otherwise an older list could be applied after a newer one.
+"""
+
+import asyncio
+import os
+import time
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Final
+
+import structlog
+from sqlalchemy import select
+
+from services.ingest import store
+from services.ingest.arrival import records
+from services.ingest.arrival.archive import Archive
+from services.ingest.arrival.records import ArrivalRecord
+from services.ingest.lms.batch import as_file, file_name
+from services.ingest.non_staff.batch import COLUMNS
+from services.ingest.schema import FILES
+from services.ingest.store import Arrival
+from shared import events
+from shared.db.unit import Work
+from shared.errors import StorageUnavailableError
+from shared.lms.files import FIELDS, WITHDRAWN
+
+JOB: Final = "reingest"
+
+INTERVAL_SECONDS: Final = 3600.0
+"""Between two comparisons after the first. They matter if the database was replaced under running services."""
+
+RETRY_SECONDS: Final = 60.0
+
+_BATCH_HEADERS: Final = {
+    as_file(FIELDS, []): "lms",
+    as_file((*FIELDS, WITHDRAWN), []): "lms",
+    as_file(tuple(COLUMNS), []): "trust",
+}
+"""The first line of a batch that came by HTTP, and its origin."""
+
+log = structlog.get_logger(__name__)
+
+
+class ArchiveReingester:
+    """Compares each trust's archive with the table of files."""
+
+    def __init__(self, work: Work, vpds: Sequence[str], archive: Archive) -> None:
+        self._work = work
+        self._vpds = vpds
+        self._archive = archive
+        self._due_at = 0.0
+        self._lock = asyncio.Lock()
+        self.waiting: Mapping[str, str] = {}
+        """The error code of each trust whose archive cannot be read."""
+
+    def precede(self, job: Callable[[], Awaitable[int]]) -> Callable[[], Awaitable[int]]:
+        """Return a job that does not start before the archive has been compared."""
+
+        async def run() -> int:
+            return await self.run() + await job()
+
+        return run
+
+    async def run(self) -> int:
+        """Compare if it is due, and return the number of files that were added."""
+        async with self._lock:
+            if time.monotonic() < self._due_at:
+                return 0
+            added, unreadable = 0, {}
+            for vpd in self._vpds:
+                try:
+                    added += await self._reingest(vpd)
+                except StorageUnavailableError as error:
+                    unreadable[vpd] = error.code
+            self.waiting = unreadable
+            self._due_at = time.monotonic() + (RETRY_SECONDS if unreadable else INTERVAL_SECONDS)
+            return added
+
+    async def _reingest(self, vpd: str) -> int:
+        async with self._work.reading() as connection:
+            rows = (await connection.execute(select(FILES.c.sha256, FILES.c.name).where(FILES.c.vpd == vpd))).all()
+        try:
+            missing = await asyncio.to_thread(_find_missing, self._archive.folder(vpd), vpd, rows)
+        except OSError as error:
+            raise StorageUnavailableError(f"the archive cannot be read: {error.strerror}") from error
+        if not missing:
+            return 0
+        added = 0
+        async with self._work.unit() as unit:
+            for record in missing:
+                arrival = record.arrival
+                if await store.add(unit.connection, arrival, record.received_at) == store.NEW:
+                    cause = events.Cause("", arrival.name, 0)
+                    unit.emit(
+                        events.FileReceived(vpd=vpd, cause=cause, status="received"), arrival.name, arrival.sha256
+                    )
+                    added += 1
+        if added:
+            log.warning("archived files were not in the database; ingesting them again", vpd=vpd, count=added)
+        return added
+
+
+def _find_missing(folder: Path, vpd: str, stored: Collection[Sequence[str]]) -> list[ArrivalRecord]:
+    """Return the arrivals that are not among ``stored`` (checksum and name), in the order of the table's key."""
+    record_names = _list_names(folder / records.FOLDER, ".json")
+    checksums = {name.removesuffix(".dat") for name in _list_names(folder, ".dat")}
+    missing = []
+    for name in record_names - {records.name_record(sha256, name) for sha256, name in stored}:
+        sha256 = name.partition(".")[0]
+        if sha256 not in checksums:
+            continue
+        try:
+            record = records.read_record(folder / records.FOLDER / name)
+        except ValueError:
+            log.warning("arrival record is damaged", vpd=vpd, file=sha256[:12])
+            continue
+        if (record.arrival.vpd, record.arrival.sha256) == (vpd, sha256):
+            missing.append(record)
+    described = {sha256 for sha256, _ in stored} | {record.arrival.sha256 for record in missing}
+    batches = (_recognise_batch(folder / f"{sha256}.dat", vpd) for sha256 in checksums - described)
+    missing += [record for record in batches if record]
+    return sorted(missing, key=lambda record: (record.arrival.name, record.arrival.sha256))
+
+
+def _list_names(folder: Path, suffix: str) -> set[str]:
+    try:
+        with os.scandir(folder) as entries:
+            return {entry.name for entry in entries if entry.name.endswith(suffix)}
+    except (FileNotFoundError, NotADirectoryError):
+        return set()
+
+
+def _recognise_batch(path: Path, vpd: str) -> ArrivalRecord | None:
+    """Describe an HTTP batch that has no record because an earlier release archived it. Its name is its checksum."""
+    try:
+        with path.open("rb") as file:
+            origin = _BATCH_HEADERS.get(file.readline(max(map(len, _BATCH_HEADERS))))
+        stat = path.stat()
+    except FileNotFoundError:  # purged meanwhile
+        return None
+    if origin is None:
+        return None
+    arrival = Arrival(vpd, file_name(path.stem[:32]), path.stem, origin, stat.st_size, mtime_ns=0)
+    return ArrivalRecord(arrival, datetime.fromtimestamp(stat.st_mtime, UTC))
