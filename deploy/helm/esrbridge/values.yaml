@@ -38,11 +38,22 @@ database:
 # Address of RabbitMQ with a login.
 broker: {secret: esrbridge-broker, key: broker_url}
 
-# Token that the services show each other, and machines show them.
+# The services' shared token. It opens every trust: give an LMS a sender token instead (docs/access.md).
 api: {secret: esrbridge-api, key: api_token}
 
 # ConfigMap with certificates of authorities of your own, to be trusted beside the system's. Empty: none.
 authorities: {configMap: "", key: ca.crt}
+
+# HTTP proxy for calls to LMSs, the identity provider and webhooks. Calls between the services never use it.
+proxy:
+  # Such as http://proxy.example:3128, without a login. Empty: none.
+  url: ""
+  # Domains, addresses and networks that are reached directly, beside .svc and .cluster.local.
+  noProxy: []
+  # Secret with `user:password`, URL-encoded, if the proxy wants a login.
+  login: {secret: "", key: login}
+  # Where the proxy is: peers of a NetworkPolicy. Empty: any address, at the port of `url`.
+  to: []
 
 # What holds for every service. `services` below has the exceptions.
 defaults:
@@ -51,7 +62,7 @@ defaults:
     requests: {cpu: 100m, memory: 192Mi}
     # A service keeps one core busy at most; what is above is for its start.
     limits: {cpu: "2", memory: 384Mi}
-  # Settings of docs/operating.md, and variables such as HTTPS_PROXY. Secrets are refused.
+  # Settings of docs/operating.md, and other variables. Secrets are refused.
   env:
     ESRBRIDGE_LOG_LEVEL: INFO
   # Where pods may run, in Kubernetes' own words.
@@ -130,7 +141,8 @@ autoscaling:
 
 networkPolicy:
   enabled: true
-  # Who reaches the console, and who sends to ingest over HTTP: peers of a NetworkPolicy. An empty list is nobody.
+  # The ingress controller or gateway, which reaches the public port of console and ingest: peers of a NetworkPolicy.
+  # An empty list is nobody.
   proxies:
     - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: ingress-nginx}}
   # Who reads /metrics.
@@ -140,20 +152,35 @@ networkPolicy:
   database: {ports: [5432], to: []}
   broker: {ports: [5671, 5672], to: []}
   # LMSs, SFTP servers, mail, directories and the identity provider: ingest, outbound and console.
-  sites: {ports: [22, 443, 587, 636], to: []}
+  # Ports that `config.files` and `trusts.files` name are added. List here those of settings in ConfigMaps of your own,
+  # and those inside secret files.
+  sites: {ports: [22, 25, 443, 465, 587, 636], to: []}
 
 ingress:
-  # Publishes the console. It needs https, and its host has to be that of `console.address` in bridge.yaml.
+  # Publishes the console's pages. It needs https, and its host has to be that of `console.address` in bridge.yaml.
   enabled: false
   className: ""
   annotations: {}
   host: ""
-  # Another host, for LMSs and trusts that send to ingest over HTTP. Empty: not published.
+  # Another host, for ingest's sender routes: completions, non-staff and receipts. Empty: not published.
   ingestHost: ""
+  # Also publishes the console's API (/v1), for `console.tokens`. The shared token is accepted there too.
+  consoleApi: false
   # Secret with the certificate of these hosts. Empty: the controller's own.
   tlsSecret: ""
   # Addresses of the controller's pods, such as 10.244.0.0/16, whose word on the client's address counts. Without it all
   # who use the console share one count of attempts to sign in.
+  controllerAddresses: ""
+
+# The same through the Gateway API. The keys mean what they do under `ingress`; the Gateway holds the certificate.
+httpRoute:
+  enabled: false
+  # The Gateway and its HTTPS listener, such as {name: public, namespace: gateways, sectionName: https}.
+  parentRefs: []
+  annotations: {}
+  host: ""
+  ingestHost: ""
+  consoleApi: false
   controllerAddresses: ""
 
 monitoring:

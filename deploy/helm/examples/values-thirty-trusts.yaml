@@ -12,6 +12,7 @@ storage:
 
 autoscaling: {enabled: true}
 
+# values-gateway.yaml does the same through the Gateway API.
 ingress:
   enabled: true
   className: nginx

@@ -11,7 +11,7 @@ from shared.service.runtime import START_SECONDS
 from shared.service.web import health_routes
 from tests.unit.deploy.chart import CHART, NAME, VALUES, of_kind, pods, rendered, selects
 
-OF_OPERATORS = {"ScaledObject", "TriggerAuthentication", "ServiceMonitor", "PrometheusRule"}
+OF_OPERATORS = {"ScaledObject", "TriggerAuthentication", "ServiceMonitor", "PrometheusRule", "HTTPRoute"}
 """Kinds that Kubernetes does not know by itself."""
 
 each_values = pytest.mark.parametrize("values", VALUES.values(), ids=VALUES.keys())

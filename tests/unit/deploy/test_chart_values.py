@@ -17,7 +17,7 @@ from shared.db.releases import SERVICES
 from shared.service.settings import Settings, load_settings
 from tests.unit.deploy.chart import CHART, EVERYTHING, HELM, ROOT, VALUES, of_kind, pods, rendered, selects
 
-OF_THE_CHART = {"database_url", "broker_url", "api_token", "config", "files", "archive", "port"}
+OF_THE_CHART = {"database_url", "broker_url", "api_token", "config", "files", "archive", "port", "public_port"}
 """Settings that follow from what the chart mounts and opens."""
 
 
@@ -34,6 +34,8 @@ OF_THE_CHART = {"database_url", "broker_url", "api_token", "config", "files", "a
         ("config: {files: {profile.yaml: x}}", "at '/config/files': missing property 'bridge.yaml'"),
         ("autoscaling: {services: {outbound: {day: 0, night: 1, most: 1}}}", "minimum: got 0, want 1"),
         ("autoscaling: {enabled: true, services: {people: {day: 9}}}", "autoscaling.services.people: 'most' is less"),
+        ("httpRoute: {enabled: true, host: a.example}", "httpRoute.parentRefs is missing"),
+        ("proxy: {url: 'http://user:password@proxy.example'}", "at '/proxy/url'"),
         ("ingress: {enabled: true}", "ingress.host is missing"),
     ],
 )
@@ -54,7 +56,7 @@ def test_a_service_has_what_holds_for_all_and_what_holds_for_it():
     env = {one["name"]: one["value"] for one in pods(EVERYTHING)["people"]["spec"]["containers"][0]["env"]}
     assert env == {
         "ESRBRIDGE_SECRETS_DIR": "/run/esrbridge",
-        "SSL_CERT_FILE": "/run/authorities/ca.crt",
+        "ESRBRIDGE_CA_FILE": "/run/authorities/ca.crt",
         "ESRBRIDGE_LOG_LEVEL": "INFO",
         "HTTPS_PROXY": "http://proxy.example",
         "ESRBRIDGE_SCAN_SECONDS": "5",

@@ -45,7 +45,7 @@ priorityClassName: {{ . }}
 {{- end }}
 {{- end }}
 
-{{/* What all containers have alike. Takes root, choices and resources. */}}
+{{/* What all containers have alike. Takes root, resources, env and optionally proxyLogin. */}}
 {{- define "esrbridge.container" -}}
 image: {{ include "esrbridge.image" .root | quote }}
 imagePullPolicy: {{ .root.Values.image.pullPolicy }}
@@ -59,7 +59,11 @@ env:
   # Not below /run/secrets: clusters mount identities of their own there.
   - {name: ESRBRIDGE_SECRETS_DIR, value: /run/esrbridge}
   {{- if .root.Values.authorities.configMap }}
-  - {name: SSL_CERT_FILE, value: /run/authorities/ca.crt}
+  - {name: ESRBRIDGE_CA_FILE, value: /run/authorities/ca.crt}
+  {{- end }}
+  {{- if .proxyLogin }}
+  # First: Kubernetes expands only variables that are defined earlier.
+  - {name: PROXY_LOGIN, valueFrom: {secretKeyRef: {name: {{ .proxyLogin.secret }}, key: {{ .proxyLogin.key }}}}}
   {{- end }}
   {{- range $name, $value := .env }}
   - {name: {{ $name }}, value: {{ $value | toString | quote }}}

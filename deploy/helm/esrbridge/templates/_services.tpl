@@ -1,14 +1,14 @@
 {{/*
-What each service is: the queues it consumes, the volumes it needs, and whether it speaks with sites outside. Facts of
-the product, not choices; shared/messaging/topology.py has the queues.
+What each service is: the queues it consumes, the volumes it needs, whether it calls sites outside, and whether it has
+a public port. Facts of the product, not choices; shared/messaging/topology.py has the queues.
 */}}
 {{- define "esrbridge.services" -}}
-ingest: {queues: [ingest.outcomes], volumes: [files, archive], outside: true}
+ingest: {queues: [ingest.outcomes], volumes: [files, archive], outside: true, public: true}
 people: {queues: [people.records, people.bundles], volumes: [], outside: false}
 competency: {queues: [competency.records, competency.bundles, competency.events], volumes: [], outside: false}
 outbound: {queues: [outbound.events], volumes: [files], outside: true}
 confirmations: {queues: [confirmations.records, confirmations.events], volumes: [], outside: false}
-console: {queues: [console.outcomes], volumes: [], outside: true}
+console: {queues: [console.outcomes], volumes: [], outside: true, public: true}
 {{- end }}
 
 {{/* What a service's values are, with `defaults` where it has none of its own. Takes root and name. */}}
@@ -26,4 +26,52 @@ console: {queues: [console.outcomes], volumes: [], outside: true}
 {{- toYaml . }}
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{/*
+What is published: for each service its host and rules. The public port serves only pages and sender routes, whatever
+is forwarded to it. Takes the values `ingress` or `httpRoute`.
+*/}}
+{{- define "esrbridge.published" -}}
+console:
+  host: {{ .host | quote }}
+  rules:
+    - {port: public, number: 8001, exact: [/], prefixes: [/trusts, /static, /sign-in, /sign-out, /signed-out, /switch, /accessibility]}
+    {{- if .consoleApi }}
+    - {port: http, number: 8000, exact: [], prefixes: [/v1]}
+    {{- end }}
+{{- with .ingestHost }}
+ingest:
+  host: {{ . | quote }}
+  rules:
+    - {port: public, number: 8001, exact: [], prefixes: [/v1/trusts]}
+{{- end }}
+{{- end }}
+
+{{/* The ports of the URLs in a text, as {ports: [...]}. */}}
+{{- define "esrbridge.urlPorts" -}}
+{{- $ports := list }}
+{{- $usual := dict "http" 80 "https" 443 "ldap" 389 "ldaps" 636 }}
+{{- range regexFindAll "\\b(https?|ldaps?)://[^/?#\\s\"\\\\]+" . -1 }}
+{{- $ports = append $ports (regexFind ":[0-9]+$" . | trimPrefix ":" | default (get $usual (regexFind "^[a-z]+" .)) | int) }}
+{{- end }}
+{{- toJson (dict "ports" $ports) }}
+{{- end }}
+
+{{/* networkPolicy.sites, with the ports that the settings among the values name: mail, webhooks, LMSs, a proxy. */}}
+{{- define "esrbridge.sites" -}}
+{{- $named := list }}
+{{- range $name, $text := .Values.config.files }}
+{{- $settings := fromYaml $text }}
+{{- $named = append $named (list $settings.trusts (omit ($settings.console | default dict) "address" "services")) }}
+{{- end }}
+{{- range .Values.trusts.files }}{{ $named = append $named (fromYaml .) }}{{ end }}
+{{- range $name, $is := include "esrbridge.services" . | fromYaml }}
+{{- $env := (include "esrbridge.choices" (dict "root" $ "name" $name) | fromYaml).env }}
+{{- if $is.outside }}{{ $named = append $named (pick $env "HTTP_PROXY" "HTTPS_PROXY" "http_proxy" "https_proxy") }}{{ end }}
+{{- end }}
+{{- $text := toJson $named }}
+{{- $ports := concat .Values.networkPolicy.sites.ports (include "esrbridge.urlPorts" $text | fromJson).ports }}
+{{- range regexFindAll "\"port\":\"?[0-9]+" $text -1 }}{{ $ports = append $ports (regexFind "[0-9]+" .) }}{{ end }}
+{{- toJson (dict "ports" (toStrings $ports | uniq) "to" .Values.networkPolicy.sites.to) }}
 {{- end }}

@@ -2,8 +2,20 @@
 {{- $of := dict "root" $ "name" $name }}
 {{- $choices := include "esrbridge.choices" $of | fromYaml }}
 {{- $env := deepCopy $choices.env }}
-{{- if and (eq $name "console") $.Values.ingress.controllerAddresses }}
-{{- $env = set $env "FORWARDED_ALLOW_IPS" $.Values.ingress.controllerAddresses }}
+{{- $controllers := list $.Values.ingress.controllerAddresses $.Values.httpRoute.controllerAddresses | compact }}
+{{- if and (eq $name "console") $controllers }}
+{{- $env = set $env "FORWARDED_ALLOW_IPS" (join "," $controllers) }}
+{{- end }}
+{{- if $is.public }}{{ $env = set $env "ESRBRIDGE_PUBLIC_PORT" 8001 }}{{ end }}
+{{- $proxyLogin := dict }}
+{{- if and $is.outside $.Values.proxy.url }}
+{{- $url := $.Values.proxy.url }}
+{{- if $.Values.proxy.login.secret }}
+{{- $proxyLogin = $.Values.proxy.login }}
+{{- $url = replace "://" "://$(PROXY_LOGIN)@" $url }}
+{{- end }}
+{{- $direct := concat (list ".svc" ".cluster.local") $.Values.proxy.noProxy | join "," }}
+{{- $env = merge $env (dict "HTTP_PROXY" $url "HTTPS_PROXY" $url "NO_PROXY" $direct) }}
 {{- end }}
 {{- $database := index $.Values.database.services $name | default (dict "secret" $.Values.database.secret "key" (printf "%s_database_url" $name)) }}
 ---
@@ -49,9 +61,12 @@ spec:
       containers:
         - name: {{ $name }}
           args: [serve, {{ $name }}]
-          {{- include "esrbridge.container" (dict "root" $ "resources" $choices.resources "env" $env) | nindent 10 }}
+          {{- include "esrbridge.container" (dict "root" $ "resources" $choices.resources "env" $env "proxyLogin" $proxyLogin) | nindent 10 }}
           ports:
             - {name: http, containerPort: 8000}
+            {{- if $is.public }}
+            - {name: public, containerPort: 8001}
+            {{- end }}
           # A service answers once it has found database and broker, for which it waits two minutes.
           startupProbe:
             httpGet: {path: /health/live, port: http}

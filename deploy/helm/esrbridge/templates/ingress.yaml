@@ -1,7 +1,6 @@
 {{- with .Values.ingress }}
 {{- if .enabled }}
-{{- $rules := dict "console" (required "ingress.host is missing: it is the host of console.address in bridge.yaml" .host) }}
-{{- if .ingestHost }}{{ $rules = set $rules "ingest" .ingestHost }}{{ end }}
+{{- $_ := required "ingress.host is missing: it is the host of console.address in bridge.yaml" .host }}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
@@ -17,18 +16,22 @@ spec:
   ingressClassName: {{ . }}
   {{- end }}
   tls:
-    - hosts: {{ values $rules | sortAlpha | toJson }}
+    - hosts: {{ list .host .ingestHost | compact | uniq | sortAlpha | toJson }}
       {{- with .tlsSecret }}
       secretName: {{ . }}
       {{- end }}
   rules:
-    {{- range $name, $host := $rules }}
-    - host: {{ $host }}
+    {{- range $name, $published := include "esrbridge.published" . | fromYaml }}
+    - host: {{ quote .host }}
       http:
         paths:
-          - path: {{ eq $name "console" | ternary "/" "/v1" }}
-            pathType: Prefix
-            backend: {service: {name: {{ $name }}, port: {name: http}}}
+          {{- range $rule := .rules }}
+          {{- range $type, $paths := dict "Exact" .exact "Prefix" .prefixes }}
+          {{- range $paths }}
+          - {path: {{ . }}, pathType: {{ $type }}, backend: {service: {name: {{ $name }}, port: {name: {{ $rule.port }}}}}}
+          {{- end }}
+          {{- end }}
+          {{- end }}
     {{- end }}
 {{- end }}
 {{- end }}

@@ -76,10 +76,28 @@ spec:
   ingress:
     - from:
         {{- toYaml .proxies | nindent 8 }}
+      ports: [{port: 8001}]
+{{- if or $.Values.ingress.consoleApi $.Values.httpRoute.consoleApi }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $.Release.Name }}-console-api
+  labels:
+    {{- include "esrbridge.labels" (dict "root" $ "name" "network") | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "esrbridge.selector" (dict "root" $ "name" "console") | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        {{- toYaml .proxies | nindent 8 }}
       ports: [{port: 8000}]
 {{- end }}
+{{- end }}
 ---
-# LMSs, file servers, directories and the identity provider.
+# LMSs, file servers, directories, the identity provider, notifications and the proxy.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -93,6 +111,11 @@ spec:
       - {key: app.kubernetes.io/component, operator: In, values: {{ toJson $outside }}}
   policyTypes: [Egress]
   egress:
-    {{- include "esrbridge.egress" .sites | nindent 4 }}
+    {{- include "esrbridge.egress" (include "esrbridge.sites" $ | fromJson) | nindent 4 }}
+    {{- with $.Values.proxy }}
+    {{- if .url }}
+    {{- include "esrbridge.egress" (set (include "esrbridge.urlPorts" .url | fromJson) "to" .to) | nindent 4 }}
+    {{- end }}
+    {{- end }}
 {{- end }}
 {{- end }}

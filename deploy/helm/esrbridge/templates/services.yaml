@@ -1,5 +1,5 @@
 {{- /* Called as bridge.yaml and the manuals know them, so one namespace holds one installation. */}}
-{{- range $name, $_ := include "esrbridge.services" . | fromYaml }}
+{{- range $name, $is := include "esrbridge.services" . | fromYaml }}
 {{- $of := dict "root" $ "name" $name }}
 ---
 apiVersion: v1
@@ -13,4 +13,7 @@ spec:
     {{- include "esrbridge.selector" $of | nindent 4 }}
   ports:
     - {name: http, port: 8000, targetPort: http}
+    {{- if $is.public }}
+    - {name: public, port: 8001, targetPort: public}
+    {{- end }}
 {{- end }}

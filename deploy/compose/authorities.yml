@@ -1,0 +1,16 @@
+# Trusts your own certificate authorities beside the system's (docs/access.md). Set ESRBRIDGE_AUTHORITIES in .env, then:
+#
+#   docker compose -f docker-compose.yml -f deploy/compose/authorities.yml up -d
+
+x-authorities: &authorities
+  environment: {ESRBRIDGE_CA_FILE: /run/authorities/ca.crt}
+  volumes: ["${ESRBRIDGE_AUTHORITIES:?name a PEM file of this host}:/run/authorities/ca.crt:ro"]
+
+services:
+  migrate: *authorities
+  ingest: *authorities
+  people: *authorities
+  competency: *authorities
+  outbound: *authorities
+  confirmations: *authorities
+  console: *authorities

@@ -1,0 +1,11 @@
+# Opens the ports for a reverse proxy on this host: they serve only sender routes and pages (docs/access.md).
+#
+#   docker compose -f docker-compose.yml -f deploy/compose/public.yml up -d
+
+services:
+  ingest:
+    environment: {ESRBRIDGE_PUBLIC_PORT: "8001"}
+    ports: ["127.0.0.1:8201:8001"]
+  console:
+    environment: {ESRBRIDGE_PUBLIC_PORT: "8001"}
+    ports: ["127.0.0.1:8206:8001"]
