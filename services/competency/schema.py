@@ -97,6 +97,7 @@ MAPPING_ACTIONS: Final = Table(
     Column("id", BigInteger, Identity(always=True), primary_key=True),
     Column("at", DateTime(timezone=True), nullable=False),
     Column("who", Text, nullable=False),
+    tables.credential_column(),
     Column("action", Text, nullable=False, comment="draft, discard, apply, begin or undo"),
     Column("version", BigInteger, nullable=False),
     Column("why", Text, nullable=False),

@@ -128,6 +128,7 @@ ACTIONS: Final = Table(
     Column("letter", Text, nullable=False, comment="empty where the action is about an operation as a whole"),
     Column("at", DateTime(timezone=True), nullable=False),
     Column("who", Text, nullable=False),
+    tables.credential_column(),
     Column("action", Text, nullable=False),
     Column("why", Text, nullable=False),
     Column("columns", JSONB, nullable=False, server_default="[]", comment="names of edited columns, never values"),

@@ -174,6 +174,7 @@ REQUESTS: Final = Table(
     Column("name", Text, nullable=False),
     Column("asked_at", DateTime(timezone=True), nullable=False),
     Column("who", Text, nullable=False),
+    tables.credential_column(),
     Column("why", Text, nullable=False),
     Column("delivered_at", DateTime(timezone=True)),
 )
@@ -187,6 +188,7 @@ ACTIONS: Final = Table(
     Column("sha256", Text, nullable=False),
     Column("at", DateTime(timezone=True), nullable=False),
     Column("who", Text, nullable=False),
+    tables.credential_column(),
     Column("action", Text, nullable=False),
     Column("why", Text, nullable=False),
 )

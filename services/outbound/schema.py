@@ -243,6 +243,7 @@ DECISIONS: Final = Table(
     Column("subject", Text, nullable=False, comment="a person ID, or suspensions"),
     Column("decision", Text, nullable=False),
     Column("who", Text, nullable=False),
+    tables.credential_column(),
     Column("why", Text, nullable=False),
     Column("decided_at", DateTime(timezone=True), nullable=False),
     Column("details", JSONB, nullable=False),

@@ -90,6 +90,7 @@ ACTIONS: Final = Table(
     Column("id", BigInteger, Identity(always=True), primary_key=True),
     Column("at", DateTime(timezone=True), nullable=False),
     Column("who", Text, nullable=False),
+    tables.credential_column(),
     Column("action", Text, nullable=False, comment="restrict, same, different or undo"),
     Column("subject", Text, nullable=False, comment="person IDs, empty for the trust"),
     Column("why", Text, nullable=False),

@@ -124,6 +124,7 @@ def night_runs(metadata: MetaData) -> Table:
         Column("day", Date, nullable=False),
         Column("asked_at", DateTime(timezone=True), nullable=False),
         Column("who", Text, nullable=False),
+        credential_column(),
         Column("why", Text, nullable=False),
         Column("ended_at", DateTime(timezone=True)),
         Column("result", JSONB, nullable=False, server_default="{}", comment="what was counted"),

@@ -3,6 +3,8 @@
 from sqlalchemy import BigInteger, Column, DateTime, Identity, Index, Integer, MetaData, Table, Text
 from sqlalchemy.dialects.postgresql import JSONB
 
+from shared.db import tables
+
 
 def sessions(metadata: MetaData) -> Table:
     """Who is signed in. The cookie's value is stored hashed: reading the table lets nobody in."""
@@ -59,6 +61,7 @@ def deeds(metadata: MetaData) -> Table:
         Column("id", BigInteger, Identity(always=True), primary_key=True),
         Column("at", DateTime(timezone=True), nullable=False),
         Column("who", Text, nullable=False),
+        tables.credential_column(),
         Column("deed", Text, nullable=False),
         Column("subject", Text, nullable=False),
         Column("column", Text, nullable=False, comment="name of the column revealed, never its value"),
