@@ -204,6 +204,7 @@ async def open_bridge(
                     reader=Reader(engine, name),
                     files=folder,
                     archive=archive_of(folder),
+                    embedded=True,
                 )
                 for name, engine in engines.items()
             }

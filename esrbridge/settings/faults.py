@@ -10,7 +10,7 @@ from shared.config.faults import Fault
 from shared.config.reading import Reading, read_settings
 from shared.errors import ConfigurationError
 from shared.settings.parts import parts_of
-from shared.settings.secrets import with_secrets
+from shared.settings.secrets import check_secrets
 
 
 def faults_in(path: Path, *, secrets: bool) -> tuple[list[str], list[Fault]]:
@@ -18,7 +18,7 @@ def faults_in(path: Path, *, secrets: bool) -> tuple[list[str], list[Fault]]:
     reading = read_settings(path)
     found = list(_of_console(reading)) if secrets else []
     if secrets:
-        reading = replace(reading, sections=tuple(with_secrets(one, path.parent) for one in reading.sections))
+        reading = replace(reading, sections=check_secrets(reading.sections, path.parent))
     parts = parts_of(reading)
     found += [*parts.faults, *(fault for part in parts.parts for fault in part.faults)]
     vpds = sorted({section.vpd for section in reading.sections if section.vpd})

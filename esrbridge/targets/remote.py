@@ -18,13 +18,18 @@ async def ask(url: str, vpd: str, method: str, path: str, **options: Any) -> Any
     """
     if not vpd:
         raise ConfigurationError("name the trust with --trust when you work on a running service")
+    return await call_service(url, method, f"/v1/trusts/{vpd}{path}", **options)
+
+
+async def call_service(url: str, method: str, path: str, **options: Any) -> Any:  # noqa: ANN401 - JSON
+    """Like ``ask``, for a route that is not about one trust."""
     token = os.environ.get("ESRBRIDGE_API_TOKEN", "").strip()
     if not token:
         raise ConfigurationError("set ESRBRIDGE_API_TOKEN to the token that the services share")
     headers = {"Authorization": f"Bearer {token}"}
     async with create_internal_client(headers=headers, timeout=30) as client:
         try:
-            response = await client.request(method, f"{url.rstrip('/')}/v1/trusts/{vpd}{path}", **options)
+            response = await client.request(method, f"{url.rstrip('/')}{path}", **options)
         except httpx2.HTTPError as error:
             raise BridgeError(f"the service did not answer ({describe_failure(error)})") from error
     if not response.is_success:
