@@ -42,6 +42,13 @@ class TransientError(BridgeError):
     code = "TRANSIENT"
     retryable = True
 
+    def __init__(self, sentence: str, *, retry_after_seconds: float | None = None, finding: str = "") -> None:
+        super().__init__(sentence)
+        self.retry_after_seconds = retry_after_seconds
+        """How long the other side asked to be left alone, if it did."""
+        self.finding = finding
+        """The code of a cause that will not pass without a person, such as a certificate that is not trusted."""
+
 
 class BrokerUnavailableError(TransientError):
     """The broker did not answer in time, closed the connection, or blocks publishers."""

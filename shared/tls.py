@@ -23,6 +23,7 @@ from shared.saved.text import MARKS, NotTextError, read_text
 
 CA_FILE_VARIABLE: Final = "ESRBRIDGE_CA_FILE"
 NOT_TRUSTED: Final = "certificate not trusted"
+UNTRUSTED_FINDING: Final = "certificate-untrusted"
 
 SYSTEM_BUNDLES: Final = (
     ssl.get_default_verify_paths().openssl_cafile,  # as compiled in, whatever the environment says

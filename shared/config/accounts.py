@@ -1,9 +1,10 @@
 """The account a trust wants its people to have: the section ``accounts`` of a trust in ``bridge.yaml``."""
 
+from itertools import accumulate
 from pathlib import Path
 from typing import Literal, Self
 
-from pydantic import BaseModel, ConfigDict, Field, model_validator
+from pydantic import BaseModel, ConfigDict, Field, field_validator, model_validator
 
 from shared.config.lms import Shortname
 
@@ -94,12 +95,24 @@ class DirectorySettings(_Section):
     """Distinguished name to log in as; empty: without a login."""
     password_file: Path | None = None
     ca_file: Path | None = None
-    """Certificates (PEM) that vouch for the directory; without it the system's own are trusted."""
+    """Certificates (PEM) that vouch for the directory; without it, those that every client trusts."""
     search: str = "employeeNumber"
     """Attribute that holds the employee number."""
     attribute: str = "uid"
     """Attribute that is the user name, such as ``uid``, ``sAMAccountName`` or ``mail``."""
+    filter: str | None = None
+    """LDAP filter that entries must match as well. Unset: entries that Active Directory has not disabled."""
     timeout_seconds: float = Field(default=10.0, gt=0, le=60)
+
+    @field_validator("filter")
+    @classmethod
+    def _is_one_expression(cls, text: str | None) -> str | None:
+        """Anything else would change the meaning of the search that it is joined to."""
+        if text := text and text.strip():
+            depths = list(accumulate((character == "(") - (character == ")") for character in text))
+            if depths[-1] != 0 or min(depths[:-1], default=0) < 1:
+                raise ValueError("write one LDAP filter in brackets, such as (objectClass=person)")
+        return text
 
 
 class AccountPolicy(_Section):

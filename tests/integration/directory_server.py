@@ -22,10 +22,12 @@ _CONFIG = """
 include /etc/ldap/schema/core.schema
 include /etc/ldap/schema/cosine.schema
 include /etc/ldap/schema/inetorgperson.schema
+{schema}
 pidfile {folder}/slapd.pid
 argsfile {folder}/slapd.args
 modulepath /usr/lib/ldap
 moduleload back_mdb
+moduleload retcode
 TLSCertificateFile {certificate}
 TLSCertificateKeyFile {certificate}
 database mdb
@@ -35,8 +37,19 @@ rootdn "{bind}"
 rootpw {password}
 directory {folder}/data
 index objectClass eq
-access to * by dn.exact="{bind}" read by anonymous auth
+access to * by users read by anonymous auth
+sizelimit 1
+overlay retcode
+retcode-parent "ou=results,dc=trust,dc=example"
+retcode-item "cn=time-limit" 0x03
 """
+
+TIME_LIMIT_BASE = "cn=time-limit,ou=results,dc=trust,dc=example"
+"""A search below it ends with timeLimitExceeded. Every login but ``BIND`` has a size limit of one entry."""
+
+ACTIVE_DIRECTORY_SCHEMA = (
+    "attributetype ( 1.2.840.113556.1.4.8 NAME 'userAccountControl' SYNTAX 1.3.6.1.4.1.1466.115.121.1.27 )"
+)
 
 
 @dataclass(slots=True)
@@ -63,14 +76,18 @@ class DirectoryServer:
 
 
 @contextmanager
-def directory_server(folder: Path, certificate: Path, people: Mapping[str, str]) -> Iterator[DirectoryServer]:
+def directory_server(
+    folder: Path, certificate: Path, people: Mapping[str, str], *, schema: str = "", ldif: str = ""
+) -> Iterator[DirectoryServer]:
     """Serve a directory of these people: user name (``uid``) to employee number. ``certificate``: PEM with its key."""
     slapd, slapadd = require_program("slapd", "slapd"), require_program("slapadd", "slapd")
     (folder / "data").mkdir(parents=True)
     config = folder / "slapd.conf"
-    config.write_text(_CONFIG.format(folder=folder, bind=BIND, password=PASSWORD, certificate=certificate))
+    config.write_text(
+        _CONFIG.format(folder=folder, bind=BIND, password=PASSWORD, certificate=certificate, schema=schema)
+    )
     entries = folder / "people.ldif"
-    entries.write_text(_entries(people))
+    entries.write_text(_entries(people) + "\n" + ldif)
     subprocess.run([slapadd, "-f", config, "-l", entries], check=True, capture_output=True)
     secret = folder / "password"
     secret.write_text(PASSWORD)

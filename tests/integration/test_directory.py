@@ -11,7 +11,15 @@ from cryptography import x509
 from services.outbound.accounts.directory import ASKED_AT_ONCE, Directory
 from shared.config.accounts import DirectorySettings
 from shared.errors import ConfigurationError, DirectoryUnavailableError
-from tests.integration.directory_server import BASE, ELSEWHERE, PASSWORD, DirectoryServer, directory_server
+from tests.integration.directory_server import (
+    ACTIVE_DIRECTORY_SCHEMA,
+    BASE,
+    ELSEWHERE,
+    PASSWORD,
+    TIME_LIMIT_BASE,
+    DirectoryServer,
+    directory_server,
+)
 from tests.integration.transport.servers import make_authority
 
 PEOPLE = {
@@ -140,3 +148,76 @@ def test_a_file_without_certificates_is_refused_at_once(server: DirectoryServer,
     for file in (tmp_path / "missing", written(tmp_path, "no certificate")):
         with pytest.raises(ConfigurationError, match="no certificates"):
             reader(server.settings(ca_file=file))
+
+
+@pytest.fixture(scope="module")
+def referral_target() -> Iterator[socket.socket]:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        listener.setblocking(False)
+        yield listener
+
+
+@pytest.fixture(scope="module")
+def forest(tmp_path_factory: pytest.TempPathFactory, referral_target: socket.socket) -> Iterator[DirectoryServer]:
+    """A directory like Active Directory's: with disabled accounts, a limited login, and a referral to plain LDAP."""
+    folder = tmp_path_factory.mktemp("forest")
+    authority = make_authority(folder)
+    certificate = authority.certify(folder / "server.pem", x509.DNSName("localhost"))
+    entries = [
+        f"dn: uid={uid},{BASE}\nobjectClass: inetOrgPerson\nobjectClass: extensibleObject\ncn: x\nsn: x\n"
+        f"employeeNumber: {number}\nuserAccountControl: {flags}\nuserPassword: {PASSWORD}\n"
+        for uid, number, flags in (("live", 1, 512), ("former", 1, 514), ("left", 2, 66050), ("other", 3, 66048))
+    ]
+    entries.append(
+        f"dn: ou=moved,{BASE}\nobjectClass: referral\nobjectClass: extensibleObject\nou: moved\n"
+        f"ref: ldap://127.0.0.1:{referral_target.getsockname()[1]}/{BASE}\n"
+    )
+    ldif = "\n".join(entries)
+    with directory_server(folder / "slapd", certificate, {}, schema=ACTIVE_DIRECTORY_SCHEMA, ldif=ldif) as running:
+        running.certificate = authority.file
+        yield running
+
+
+async def test_a_referral_is_not_followed(forest: DirectoryServer, referral_target: socket.socket) -> None:
+    with pytest.raises(DirectoryUnavailableError, match="refers to another server"):
+        await reader(forest.settings(base=f"ou=moved,{BASE}", timeout_seconds=1)).names(["3"])
+    # A reference beside the entries is no failure: Active Directory adds some to every search from a domain's root.
+    assert await reader(forest.settings()).names(["3"]) == {"3": "other"}
+    with pytest.raises(BlockingIOError):
+        referral_target.accept()
+
+
+@pytest.mark.parametrize(
+    ("change", "cause"), [({"bind": f"uid=live,{BASE}"}, "size limit"), ({"base": TIME_LIMIT_BASE}, "time limit")]
+)
+async def test_a_partial_result_means_unavailable(forest: DirectoryServer, change: dict, cause: str) -> None:
+    with pytest.raises(DirectoryUnavailableError, match=cause):
+        await reader(forest.settings(**change)).names(["1", "3"])
+
+
+@pytest.mark.parametrize(
+    ("change", "expected"),
+    [
+        ({}, {"1": "live", "3": "other"}),
+        ({"filter": ""}, {"2": "left", "3": "other"}),
+        ({"filter": "(|(uid=former)(uid=other))"}, {"1": "former", "3": "other"}),
+    ],
+)
+async def test_disabled_accounts_are_left_out_unless_a_filter_is_set(forest, change: dict, expected: dict) -> None:
+    assert await reader(forest.settings(**change)).names(["1", "2", "3"]) == expected
+
+
+@pytest.mark.parametrize("text", ["uid=a", "(uid=a", "(uid=a)(uid=b)", "(uid=a))(|(uid=b)"])
+def test_a_filter_that_is_not_one_expression_is_refused(text: str) -> None:
+    with pytest.raises(ValueError, match="one LDAP filter"):
+        DirectorySettings(filter=text)
+
+
+async def test_the_installations_authorities_are_trusted_and_an_unknown_one_is_named(server, monkeypatch) -> None:
+    for url in (f"ldaps://localhost:{server.secured_port}", f"ldap://{ELSEWHERE}:{server.plain_port}"):
+        directory = reader(server.settings(url=url, ca_file=None))
+        monkeypatch.delenv("ESRBRIDGE_CA_FILE", raising=False)
+        with pytest.raises(DirectoryUnavailableError, match="certificate not trusted"):
+            await directory.names(["29000001"])
+        monkeypatch.setenv("ESRBRIDGE_CA_FILE", str(server.certificate))
+        assert await directory.names(["29000001"]) == {"29000001": "fplaceholder"}

@@ -6,7 +6,7 @@ its own, with a deadline for every step.
 
 import asyncio
 import ssl
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
@@ -14,16 +14,33 @@ from urllib.parse import urlsplit
 
 import ldap3
 from ldap3.core.exceptions import LDAPException
+from ldap3.core.results import RESULT_REFERRAL, RESULT_SIZE_LIMIT_EXCEEDED, RESULT_SUCCESS, RESULT_TIME_LIMIT_EXCEEDED
 from ldap3.utils.conv import escape_filter_chars
 
 from shared.config.accounts import DirectorySettings
 from shared.errors import ConfigurationError, DirectoryUnavailableError
-from shared.tls import create_ssl_context, describe_failure, get_shared_ssl_context
+from shared.tls import (
+    UNTRUSTED_FINDING,
+    create_ssl_context,
+    describe_failure,
+    find_verification_error,
+    get_shared_ssl_context,
+)
 
 ASKED_AT_ONCE: Final = 50
 """Employee numbers in one search."""
 
 _THIS_MACHINE: Final = ("localhost", "127.0.0.1", "::1")
+
+_ACCOUNT_CONTROL: Final = "userAccountControl"
+_ACCOUNT_DISABLED_FLAG: Final = 0x2
+
+_INCOMPLETE: Final = {
+    RESULT_REFERRAL: "refers to another server, which is not followed; set 'url' and 'base' to where the people are",
+    RESULT_SIZE_LIMIT_EXCEEDED: f"cut the search short at its size limit; allow at least {2 * ASKED_AT_ONCE} entries",
+    RESULT_TIME_LIMIT_EXCEEDED: "cut the search short at its time limit; index the attribute in 'search'",
+}
+"""Results for which ldap3 raises nothing, although entries may be missing."""
 
 
 class Directory:
@@ -38,14 +55,8 @@ class Directory:
             raise ConfigurationError("directory.url is not an address such as ldaps://directory.example")
         self._secured = address.scheme == "ldaps"
         self._local = address.hostname in _THIS_MACHINE
-        self._server = ldap3.Server(
-            address.hostname,
-            port=address.port,
-            use_ssl=self._secured,
-            get_info=ldap3.NONE,
-            connect_timeout=settings.timeout_seconds,
-            tls=_Tls(settings.ca_file),
-        )
+        self._host, self._port = address.hostname, address.port
+        _Tls(settings.ca_file)  # an unusable file is refused at once
 
     async def names(self, employee_numbers: Sequence[str]) -> dict[str, str]:
         """Return user names by employee number; numbers that are unknown there, or held twice, are missing.
@@ -56,32 +67,47 @@ class Directory:
         return await asyncio.to_thread(self._search, numbers) if numbers else {}
 
     def _search(self, numbers: Sequence[str]) -> dict[str, str]:
+        tls = _Tls(self._settings.ca_file)
         try:
             found: dict[str, set[str]] = {}
-            with self._connected() as connection:
+            with self._connected(tls) as connection:
                 for first in range(0, len(numbers), ASKED_AT_ONCE):
                     self._collect(connection, numbers[first : first + ASKED_AT_ONCE], found)
         except (LDAPException, OSError) as error:
             # The library's own words may repeat what was searched for.
-            raise DirectoryUnavailableError(f"the directory did not answer ({describe_failure(error)})") from None
+            cause = tls.failure or error
+            finding = UNTRUSTED_FINDING if find_verification_error(cause) else ""
+            message = f"the directory did not answer ({describe_failure(cause)})"
+            raise DirectoryUnavailableError(message, finding=finding) from None
         return {number: next(iter(names)) for number, names in found.items() if len(names) == 1}
 
     @contextmanager
-    def _connected(self) -> Iterator[ldap3.Connection]:
+    def _connected(self, tls: "_Tls") -> Iterator[ldap3.Connection]:
         settings = self._settings
+        # Made each time: ldap3 remembers an address that failed, and would then fail without trying or saying why.
+        server = ldap3.Server(
+            self._host,
+            port=self._port,
+            use_ssl=self._secured,
+            get_info=ldap3.NONE,
+            connect_timeout=settings.timeout_seconds,
+            tls=tls,
+        )
         connection = ldap3.Connection(
-            self._server,
+            server,
             user=settings.bind or None,
             password=self._password() if settings.bind else None,
             receive_timeout=max(1, int(settings.timeout_seconds)),  # a struct of whole seconds
             raise_exceptions=True,
             read_only=True,
+            auto_referrals=False,  # the library would send the password to any server named, even without TLS
         )
         try:
             connection.open()
             if not self._secured and not self._local:
                 connection.start_tls()
             connection.bind()
+            _require_success(connection)
             yield connection
         finally:
             connection.unbind()
@@ -91,14 +117,35 @@ class Directory:
     def _collect(self, connection: ldap3.Connection, numbers: Sequence[str], found: dict[str, set[str]]) -> None:
         attribute, search = self._settings.attribute, self._settings.search
         either = "".join(f"({search}={escape_filter_chars(number)})" for number in numbers)
-        connection.search(self._settings.base, f"(|{either})", attributes=[attribute, search])
+        query = f"(&(|{either}){self._settings.filter or ''})"
+        connection.search(self._settings.base, query, attributes=[attribute, search, _ACCOUNT_CONTROL])
+        _require_success(connection)
         asked = {number.casefold(): number for number in numbers}
         for entry in connection.response or ():
             held = entry.get("attributes", {})
+            if self._settings.filter is None and _is_disabled(held):
+                continue
             names = _texts(held.get(attribute))
             for number in _texts(held.get(search)):
                 if number.casefold() in asked and names:
                     found.setdefault(asked[number.casefold()], set()).add(names[0])
+
+
+def _require_success(connection: ldap3.Connection) -> None:
+    code = connection.result["result"]
+    if code != RESULT_SUCCESS:
+        problem = _INCOMPLETE.get(code, f"answered with result code {code}")
+        raise DirectoryUnavailableError(f"the directory {problem}", finding="directory-incomplete")
+
+
+def _is_disabled(attributes: Mapping[str, Any]) -> bool:
+    """Whether Active Directory has disabled an entry.
+
+    It is tested here, not in the search: a server that does not know the attribute evaluates the usual filter, and its
+    negation too, as undefined, and would return nobody.
+    """
+    values = _texts(attributes.get(_ACCOUNT_CONTROL))
+    return any(value.isdecimal() and int(value) & _ACCOUNT_DISABLED_FLAG for value in values)
 
 
 class _Tls(ldap3.Tls):
@@ -107,11 +154,17 @@ class _Tls(ldap3.Tls):
     def __init__(self, ca_file: Path | None) -> None:
         super().__init__(validate=ssl.CERT_REQUIRED)
         self._ca_file = ca_file
+        self.failure: ssl.SSLCertVerificationError | None = None
+        """Kept here because ldap3 turns it into text when it has tried several addresses."""
         self._context()
 
     def wrap_socket(self, connection: ldap3.Connection, do_handshake: bool = False) -> None:
         """Secure a connection. The library asks for the handshake each time."""
-        connection.socket = self._context().wrap_socket(connection.socket, server_hostname=connection.server.host)
+        try:
+            connection.socket = self._context().wrap_socket(connection.socket, server_hostname=connection.server.host)
+        except ssl.SSLCertVerificationError as error:
+            self.failure = error
+            raise
 
     def _context(self) -> ssl.SSLContext:
         """Read the file anew: certificates are replaced while services run."""
