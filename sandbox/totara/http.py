@@ -37,9 +37,11 @@ def create_app(site: SandboxTotara) -> FastAPI:
             return _away()
         if request.method != "POST":
             return JSONResponse({"message": "Invalid webapi request, only POST method is allowed"}, 400)
+        body = await request.body()
+        if (refusal := _refuse_at_gateway(site, body)) is not None:
+            return refusal
         if not site.admit():
             return Response("Too many requests", 429)
-        body = await request.body()
         answer = site.call(request.headers.get("authorization", ""), _json(body))
         if site.settings.lose_replies and b"mutation" in body:
             site.settings.lose_replies -= 1
@@ -47,6 +49,17 @@ def create_app(site: SandboxTotara) -> FastAPI:
         return JSONResponse(answer)
 
     return app
+
+
+def _refuse_at_gateway(site: SandboxTotara, body: bytes) -> Response | None:
+    """Answer as a web server or gateway in front of the site does, if the settings ask for it."""
+    settings = site.settings
+    if settings.gateway_responses:
+        (status, headers), settings.gateway_responses = settings.gateway_responses[0], settings.gateway_responses[1:]
+        return Response("A page of the gateway", status, headers)
+    if settings.max_request_bytes is not None and len(body) > settings.max_request_bytes:
+        return Response("Request Entity Too Large", 413)
+    return None
 
 
 def _away() -> Response:

@@ -76,6 +76,10 @@ class TotaraSettings:
     """Whether ESR Bridge's plugin is installed; ``plugin_refused``: the service account may not use it."""
     plugin_refused: bool = False
     out: bool = False
+    gateway_responses: tuple[tuple[int, dict[str, str]], ...] = ()
+    """Status and headers with which a gateway in front of the site answers the next API requests in its place."""
+    max_request_bytes: int | None = None
+    """The web server answers 413 to a larger API request."""
     lose_replies: int = 0
     """So many of the next calls that write are done, and their replies do not arrive."""
     write_errors: int = 0

@@ -24,8 +24,8 @@ from services.outbound.lms.site import Site
 from services.outbound.lms.standing import Standing
 from shared.config import TrustConfig
 from shared.db.unit import Work
-from shared.errors import ConfigurationError, LmsBusyError, LmsMisconfiguredError
-from shared.transient import code_of, is_of_database, is_transient
+from shared.errors import ConfigurationError, LmsBusyError, LmsMisconfiguredError, TransientError
+from shared.transient import code_of, is_of_database, is_transient, said_of
 
 NEWS_EVERY: Final = 60.0
 """Seconds between two looks at a site that tells later what became of something."""
@@ -123,7 +123,8 @@ class TrustReconciler:
                 self._visit.checked = self._visit.checked and isinstance(error, LmsBusyError)
             if not await fits(credentials, now.tried_with):
                 now.tried_with = await sealed(credentials)
-            log.warning("the LMS waits", vpd=self.trust.vpd, code=now.circuit.code, error=type(error).__name__)
+            reason = said_of(error) or type(error).__name__
+            log.warning("the LMS waits", vpd=self.trust.vpd, code=now.circuit.code, error=reason)
         finally:
             if self._visit is not None and self._visit.site.way is not None:
                 now.calls_until = monotonic() + self._visit.site.way.ahead
@@ -138,7 +139,7 @@ class TrustReconciler:
     def _pause(self, now: Standing, error: Exception) -> Circuit | None:
         """Return for how long to leave the site alone after an error, or None when the error is not the LMS's."""
         if isinstance(error, LmsBusyError):
-            return now.circuit.slowed(monotonic(), error.code)
+            return now.circuit.slowed(monotonic(), error.code, error.retry_after_seconds)
         if isinstance(error, LmsMisconfiguredError | ConfigurationError):
             code = error.finding if isinstance(error, LmsMisconfiguredError) else "configuration"
             if all(one.code != code for one in now.findings):
@@ -146,7 +147,11 @@ class TrustReconciler:
             return now.circuit.barred(monotonic(), f"{error.code} {now.findings[0].code}")
         if is_of_database(error) or not is_transient(error):
             return None
-        return now.circuit.opened(monotonic(), code_of(error))
+        if not isinstance(error, TransientError):
+            return now.circuit.opened(monotonic(), code_of(error))
+        if error.finding:
+            now.findings = (Finding(error.finding, error.sentence),)
+        return now.circuit.opened(monotonic(), f"{error.code} {error.finding}".strip(), error.retry_after_seconds)
 
     async def _round(self, now: Standing, credentials: bytes, *, due: bool) -> int:
         """Look at the site, and do what there is to do."""
@@ -176,6 +181,8 @@ class TrustReconciler:
             try:
                 done += await part()
             except LmsBusyError as error:
+                if error.retry_after_seconds is not None:  # that is about the whole site
+                    raise
                 busy = error
         if not done and visit.learning is not None:
             done = await visit.learning.run()

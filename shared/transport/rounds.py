@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 import structlog
 
-from shared.errors import BridgeError, TransportRefusedError
+from shared.errors import BridgeError, TransientError, TransportRefusedError
 from shared.metrics.registry import Metrics
 
 log = structlog.get_logger(__name__)
@@ -131,6 +131,8 @@ class Rounds:
         state = self._states[line]
         growing = min(self._pace.first * 2 ** min(state.failures, 30), self._pace.longest)
         pause = self._pace.refused if isinstance(error, TransportRefusedError) else growing
+        if isinstance(error, TransientError):
+            pause = max(pause, error.retry_after_seconds or 0)
         self._wait(line, pause)
         state.failures += 1
         state.code = error.code

@@ -11,7 +11,7 @@ FIRST_WAIT: Final = 0.5
 LONGEST_WAIT: Final = 300.0
 MISCONFIGURED_WAIT: Final = 600.0
 BUSY_WAIT: Final = 60.0
-"""Sites count calls by the minute, and do not say when the minute is over."""
+"""For a site that sends no ``Retry-After``: sites count calls by the minute."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,14 +26,14 @@ class Circuit:
         """Whether the site may be tried."""
         return self.until is None or now >= self.until
 
-    def opened(self, now: float, code: str) -> "Circuit":
-        """The site was away: wait, twice as long as the last time."""
+    def opened(self, now: float, code: str, retry_after_seconds: float | None = None) -> "Circuit":
+        """The site was unavailable: wait twice as long as the last time, and at least as long as it asked."""
         wait = min(LONGEST_WAIT, FIRST_WAIT * 2 ** min(self.failures, 20))
-        return Circuit(now + wait, self.failures + 1, code)
+        return Circuit(now + max(wait, retry_after_seconds or 0), self.failures + 1, code)
 
-    def slowed(self, now: float, code: str) -> "Circuit":
+    def slowed(self, now: float, code: str, retry_after_seconds: float | None = None) -> "Circuit":
         """The site asked for fewer calls, or is not ready for more, which is no failure."""
-        return replace(self, until=now + BUSY_WAIT, code=code)
+        return replace(self, until=now + (retry_after_seconds or BUSY_WAIT), code=code)
 
     def barred(self, now: float, code: str) -> "Circuit":
         """The site does not let us work: look again later."""

@@ -19,7 +19,7 @@ from services.outbound.lms.port import (
 )
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.http_client import create_external_client
-from shared.tls import describe_failure
+from shared.lms.responses import create_connection_error, raise_for_refusal
 
 DEADLINE: Final = 30.0
 AT_ONCE: Final = 200
@@ -138,12 +138,15 @@ class SandboxDriver:
         try:
             response = await self._client.request(method, path, **options)
         except httpx2.HTTPError as error:
-            raise LmsUnavailableError(f"the LMS did not answer ({describe_failure(error)})") from error
+            raise create_connection_error("the LMS did not answer", error) from error
         absent = method == "GET" and response.status_code == httpx2.codes.NOT_FOUND
         if response.is_success or absent:
             return response
         if response.status_code == httpx2.codes.UNAUTHORIZED:
-            raise LmsMisconfiguredError("the LMS answered HTTP 401: it refuses the token ('lms.token_file')")
+            raise LmsMisconfiguredError(
+                "the LMS answered HTTP 401: it refuses the token ('lms.token_file')", "unauthorised"
+            )
+        raise_for_refusal(response)
         raise LmsUnavailableError(f"the LMS answered HTTP {response.status_code}")
 
 

@@ -12,11 +12,11 @@ from urllib.parse import urlencode
 
 import httpx2
 
-from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
+from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.http_client import create_external_client
 from shared.lms.finding import Finding
 from shared.lms.moodle import errors
-from shared.tls import describe_failure
+from shared.lms.responses import check_status, create_connection_error, describe_redirect
 
 Verdict = Literal["done", "refused", "conflict", "odd", "lost", "barred"]
 
@@ -101,7 +101,7 @@ class MoodleCall:
         try:
             response = await self._client.post(self._url, content=body, headers=_FORM)
         except _BEFORE as error:
-            raise LmsUnavailableError(f"Moodle cannot be reached ({describe_failure(error)})") from None
+            raise create_connection_error("Moodle cannot be reached", error) from None
         except (httpx2.InvalidURL, httpx2.UnsupportedProtocol):
             return Reply("barred", finding=errors.ADDRESS)
         except httpx2.HTTPError:
@@ -111,17 +111,16 @@ class MoodleCall:
 
 def _reply(response: httpx2.Response) -> Reply:
     status = response.status_code
-    if status == HTTPStatus.TOO_MANY_REQUESTS:
-        raise LmsBusyError("Moodle, or what stands before it, asks us to slow down")
-    if status == HTTPStatus.SERVICE_UNAVAILABLE:
-        raise LmsUnavailableError("Moodle is under maintenance or overloaded (HTTP 503)")
+    # 403 is Moodle's own way to say that web services are off.
+    if finding := errors.SERVICES_OFF if status == HTTPStatus.FORBIDDEN else check_status(response):
+        return Reply("barred", finding=finding)
+    if status == HTTPStatus.REQUEST_TIMEOUT:
+        raise LmsUnavailableError("the request did not reach Moodle in time (HTTP 408)")
     if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
         # A proxy that would not wait any longer; behind it the call may go on.
         return Reply("lost")
-    if status == HTTPStatus.FORBIDDEN:
-        return Reply("barred", finding=errors.SERVICES_OFF)
     if status != HTTPStatus.OK:
-        return Reply("barred", finding=errors.ADDRESS)
+        return Reply("barred", finding=describe_redirect(response) if response.is_redirect else errors.ADDRESS)
     try:
         value = response.json()
     except ValueError:

@@ -2,13 +2,15 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from http import HTTPStatus
+from time import monotonic
 from typing import Any, Final
 
 import httpx2
 
 from shared.config.lms import LmsSettings
-from shared.errors import BridgeError, LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
+from shared.errors import BridgeError, LmsMisconfiguredError, LmsUnavailableError
 from shared.http_client import create_external_client
+from shared.lms.responses import TOO_LARGE, create_connection_error, describe_redirect, raise_for_refusal
 from shared.lms.totara.replies import LOST, TOKEN, UNTOLD, Reply, read_reply
 from shared.tls import describe_failure
 
@@ -25,6 +27,7 @@ _NEVER_SENT: Final = (
     httpx2.ProxyError,
     httpx2.UnsupportedProtocol,
 )
+_NO_TOKEN: Final = "the LMS gives no token: check 'graphql.client_id', the client's secret and that it is enabled"  # noqa: S105
 _UNDECIDED: Final = (HTTPStatus.INTERNAL_SERVER_ERROR, HTTPStatus.BAD_GATEWAY, HTTPStatus.GATEWAY_TIMEOUT)
 
 
@@ -42,6 +45,8 @@ class TotaraCall:
         self._batch = settings.graphql.batch
         self._secret = secret
         self._token = ""
+        self._deferred: tuple[LmsUnavailableError, float] | None = None
+        """A request to wait that ``mutate`` could not raise without losing replies, and when the wait ends."""
         self._client = create_external_client(
             base_url=settings.url, timeout=settings.timeout_seconds, transport=transport
         )
@@ -60,41 +65,57 @@ class TotaraCall:
         Raises as ``ask_all``, but only while nothing is known of any of them.
         """
         replies: list[Reply] = []
-        for start in range(0, len(documents), self._batch):
+        while batch := documents[len(replies) : len(replies) + self._batch]:
             try:
-                replies += await self.ask_all(documents[start : start + self._batch])
+                replies += await self.ask_all(batch)
             except LostReplyError:
                 break
-            except BridgeError:
+            except BridgeError as error:
+                if isinstance(error, LmsMisconfiguredError) and error.finding == TOO_LARGE and len(batch) > 1:
+                    self._batch = len(batch) // 2
+                    continue
                 if not replies:
                     raise
+                if isinstance(error, LmsUnavailableError) and error.retry_after_seconds is not None:
+                    self._deferred = error, monotonic() + error.retry_after_seconds
                 break
         return replies + [LOST] * (len(documents) - len(replies))
 
     async def ask_all(self, documents: Sequence[Document]) -> list[Reply]:
-        """Return the replies to documents that go in one request; a token that ran out is renewed once.
+        """Return the replies to documents that go in one request; a token that is refused is renewed once.
 
         Raises LmsBusyError over the rate limit, LmsUnavailableError when nothing was done, LostReplyError when that
-        is not known, LmsMisconfiguredError when the client or its service account is refused.
+        is not known, LmsMisconfiguredError when the client, its service account or the request is refused.
         """
+        self._raise_deferred()
         fresh = not self._token
-        for _ in range(2):
+        for is_repeat in (False, True):
             if not self._token:
                 self._token = await self._new_token()
-            replies = await self._post(documents)
+            headers = {"Authorization": f"Bearer {self._token}"}
+            response = await self._send(API_PATH, json=list(documents), headers=headers)
+            if response.status_code == HTTPStatus.UNAUTHORIZED:
+                self._token = ""
+                if not is_repeat:
+                    continue
+            replies = self._read_replies(response, documents)
             if not any(reply.code == TOKEN for reply in replies):
                 return replies
             self._token = ""  # nothing was done: it is looked at before the documents are
             if fresh:
                 break
-            fresh = True
         raise LmsMisconfiguredError(
             "the LMS refuses tokens it has just given; is the API client enabled there?", "client-refused"
         )
 
-    async def _post(self, documents: Sequence[Document]) -> list[Reply]:
-        headers = {"Authorization": f"Bearer {self._token}"}
-        response = await self._send(API_PATH, json=list(documents), headers=headers)
+    def _raise_deferred(self) -> None:
+        """Raise it once; from then on the caller keeps the pause, and an operator can end it."""
+        deferred, self._deferred = self._deferred, None
+        if deferred is not None and (seconds := deferred[1] - monotonic()) > 0:
+            raise type(deferred[0])(deferred[0].sentence, retry_after_seconds=seconds)
+
+    def _read_replies(self, response: httpx2.Response, documents: Sequence[Document]) -> list[Reply]:
+        _require_success(response)
         try:
             body = response.json()
         except ValueError:
@@ -124,6 +145,9 @@ class TotaraCall:
             "client_secret": self._secret(),
         }
         response = await self._send(TOKEN_PATH, data=form)
+        if response.status_code in (HTTPStatus.BAD_REQUEST, HTTPStatus.UNAUTHORIZED):  # as OAuth 2 refuses a client
+            raise LmsMisconfiguredError(f"{_NO_TOKEN} (HTTP {response.status_code})", "client-refused")
+        _require_success(response)
         try:
             body = response.json()  # whatever the content type says
         except ValueError:
@@ -131,22 +155,27 @@ class TotaraCall:
         token = body.get("access_token") if isinstance(body, dict) else None
         if isinstance(token, str) and token:
             return token
-        raise LmsMisconfiguredError(
-            "the LMS gives no token: check 'graphql.client_id', the client's secret and that the client is enabled",
-            "client-refused",
-        )
+        raise LmsMisconfiguredError(_NO_TOKEN, "client-refused")
 
     async def _send(self, path: str, **options: Any) -> httpx2.Response:  # noqa: ANN401
         try:
-            response = await self._client.post(path, **options)
+            return await self._client.post(path, **options)
         except _NEVER_SENT as error:
-            raise LmsUnavailableError(f"the LMS cannot be reached ({describe_failure(error)})") from None
+            raise create_connection_error("the LMS cannot be reached", error) from None
         except httpx2.HTTPError as error:
             raise LostReplyError(f"the LMS did not answer ({describe_failure(error)})") from None
-        if response.status_code == HTTPStatus.TOO_MANY_REQUESTS:
-            raise LmsBusyError("the LMS counts too many requests in this minute")
-        if response.status_code in _UNDECIDED:
-            raise LostReplyError(f"the LMS answered HTTP {response.status_code}")
-        if not response.is_success:
-            raise LmsUnavailableError(f"the LMS answered HTTP {response.status_code}")
-        return response
+
+
+def _require_success(response: httpx2.Response) -> None:
+    raise_for_refusal(response)
+    status = response.status_code
+    if response.is_redirect:
+        finding = describe_redirect(response)
+        raise LmsMisconfiguredError(finding.sentence, finding.code)
+    if status in _UNDECIDED:
+        raise LostReplyError(f"the LMS answered HTTP {status}")
+    if response.is_client_error and status != HTTPStatus.REQUEST_TIMEOUT:
+        message = f"the LMS answered HTTP {status}; check 'lms.url', and that its external API is switched on"
+        raise LmsMisconfiguredError(message, "api-differs")
+    if not response.is_success:
+        raise LmsUnavailableError(f"the LMS answered HTTP {status}")

@@ -9,6 +9,7 @@ from typing import Final
 
 from services.outbound.lms.port import Answer, Certification, Evidence, Finding
 from shared.errors import LmsMisconfiguredError
+from shared.lms.responses import TOO_LARGE
 from shared.lms.totara.plugin import MOST_ROWS, PROTOCOL, Plugin
 
 _TAKEN: Final = frozenset({"certified", "history", "held", "added", "withdrawn", "absent"})
@@ -28,6 +29,7 @@ class TotaraPlugin:
     def __init__(self, plugin: Plugin, zone: str) -> None:
         self._plugin = plugin
         self._zone = zone
+        self._rows_per_call = MOST_ROWS
 
     async def check(self) -> list[Finding]:
         """Look whether the plugin is there, new enough, and may do its work."""
@@ -82,8 +84,16 @@ class TotaraPlugin:
     async def _do(self, operation: str, rows: Sequence[Mapping[str, str]]) -> list[Answer]:
         """Have rows worked on. What was done of a call whose answer is lost is found to be there the next time."""
         answers: list[Answer] = []
-        for start in range(0, len(rows), MOST_ROWS):
-            told = await self._plugin.ask(operation, {"rows": list(rows[start : start + MOST_ROWS])})
+        start = 0
+        while batch := list(rows[start : start + self._rows_per_call]):
+            try:
+                told = await self._plugin.ask(operation, {"rows": batch})
+            except LmsMisconfiguredError as error:
+                if error.finding != TOO_LARGE or len(batch) == 1:
+                    raise
+                self._rows_per_call = len(batch) // 2
+                continue
+            start += len(batch)
             answers += [
                 Answer("applied") if one["outcome"] in _TAKEN else Answer("rejected", one["code"])
                 for one in told["outcomes"]

@@ -1,5 +1,6 @@
 """An LMS that is away, or does not let us work."""
 
+import ssl
 from collections.abc import AsyncIterator
 from typing import Any
 
@@ -14,6 +15,8 @@ from services.outbound.lms.site import Site
 from services.outbound.trust import TrustReconciler
 from shared import events
 from shared.db.engine import make_engine
+from shared.errors import LmsBusyError, LmsUnavailableError
+from shared.lms.responses import create_connection_error
 from shared.transient import code_of
 from tests.service.outbound.bench import VPD, OutboundBench, somebody
 from tests.service.outbound.conftest import Open
@@ -131,3 +134,38 @@ async def test_a_site_is_tried_at_once_when_somebody_says_so(bench: Open) -> Non
             await standing.end_pause(connection, VPD)
         await outbound.settle()
         assert len(outbound.lms.accounts()) == 1
+
+
+def fail_checks(driver: Particular, error: Exception) -> None:
+    async def check() -> list[Finding]:
+        del driver.check
+        raise error
+
+    driver.check = check
+
+
+@pytest.mark.parametrize("kind", [LmsBusyError, LmsUnavailableError])
+async def test_the_lms_is_left_alone_for_as_long_as_it_asks(particular, kind) -> None:
+    outbound, driver = particular
+    fail_checks(driver, kind("not now", retry_after_seconds=1800))
+    await outbound.night(somebody())
+    for seconds, accounts in ((1200, 0), (600, 1)):
+        await outbound.wait(seconds)
+        await outbound.settle()
+        assert len(outbound.lms.accounts()) == accounts
+
+
+async def test_an_outage_that_needs_a_person_is_shown_with_its_cause(particular) -> None:
+    outbound, driver = particular
+    error = create_connection_error("Moodle cannot be reached", ssl.SSLCertVerificationError())
+    error.retry_after_seconds = 600
+    fail_checks(driver, error)
+    await outbound.night(somebody())
+    assert outbound.reconciler.waiting == {VPD: "LMS_UNAVAILABLE certificate-untrusted"}
+    async with outbound.work.engine.connect() as connection:
+        [finding] = (await standing.load(connection, [VPD]))[VPD].findings
+    assert "certificate not trusted" in finding.sentence
+    await outbound.wait(600)
+    await outbound.settle()
+    async with outbound.work.engine.connect() as connection:
+        assert (await standing.load(connection, [VPD]))[VPD].findings == ()

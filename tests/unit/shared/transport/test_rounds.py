@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from structlog.testing import capture_logs
 
 from shared.errors import (
+    LmsBusyError,
     StorageUnavailableError,
     TransportFolderError,
     TransportRefusedError,
@@ -268,3 +269,12 @@ def test_a_connection_is_never_visited_before_its_pause_is_over(story: list[str]
             assert len(world.visited) == seen + 1
 
     asyncio.run(live())
+
+
+async def test_a_server_is_left_alone_for_as_long_as_it_asks(world: World) -> None:
+    rounds = world.rounds(ONE)
+    world.answers[ONE] = LmsBusyError("not now", retry_after_seconds=1800)
+    for seconds, visits in ((0, 1), (1799, 1), (1, 2)):
+        world.now += seconds
+        await rounds.run()
+        assert len(world.visited) == visits

@@ -1,0 +1,105 @@
+"""HTTP failures that mean the same for every LMS. Most come from a web server or gateway in front of it."""
+
+from datetime import UTC, datetime
+from email.utils import parsedate_to_datetime
+from http import HTTPStatus
+from typing import Final
+
+import httpx2
+
+from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
+from shared.lms.finding import Finding
+from shared.tls import UNTRUSTED_FINDING, describe_failure, find_verification_error
+
+MAX_RETRY_AFTER_SECONDS: Final = 3600.0
+"""One wrong header must not stop a trust for days; a site that needs longer says so again."""
+
+TOO_LARGE: Final = "request-too-large"
+
+_REFUSALS: Final = {
+    401: Finding(
+        "unauthorised",
+        "The LMS refuses the credentials (HTTP 401). Check them, and that a gateway in front of it passes the "
+        "Authorization header on and wants no login of its own.",
+    ),
+    403: Finding(
+        "forbidden",
+        "The LMS, or a firewall or proxy on the way, forbids the request (HTTP 403). Allow the bridge's address there.",
+    ),
+    407: Finding("proxy-refused", "The proxy wants a login (HTTP 407). Put it into the proxy's URL."),
+    413: Finding(
+        TOO_LARGE, "The web server of the LMS finds a request too large (HTTP 413). Raise its limit to at least 1 MB."
+    ),
+}
+
+
+def check_status(response: httpx2.Response) -> Finding | None:
+    """Return what a person has to fix if the status says so; None for a status that only the caller can interpret.
+
+    Raises LmsBusyError or LmsUnavailableError when the request is to be repeated later. In all these cases the LMS has
+    done nothing.
+    """
+    status, retry_after = response.status_code, read_retry_after(response)
+    is_temporarily_too_large = status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and retry_after is not None
+    if status == HTTPStatus.TOO_MANY_REQUESTS or is_temporarily_too_large:
+        raise LmsBusyError(f"the LMS asks for fewer calls (HTTP {status})", retry_after_seconds=retry_after)
+    if status == HTTPStatus.SERVICE_UNAVAILABLE:
+        message = "the LMS is under maintenance or overloaded (HTTP 503)"
+        raise LmsUnavailableError(message, retry_after_seconds=retry_after)
+    if status in (HTTPStatus.MOVED_PERMANENTLY, HTTPStatus.PERMANENT_REDIRECT):
+        return describe_redirect(response)
+    return _REFUSALS.get(status)
+
+
+def raise_for_refusal(response: httpx2.Response) -> None:
+    """Like ``check_status``, but raise a finding as LmsMisconfiguredError."""
+    if finding := check_status(response):
+        raise LmsMisconfiguredError(finding.sentence, finding.code)
+
+
+def describe_redirect(response: httpx2.Response) -> Finding:
+    """Return the finding for a redirect, which is never followed: the credentials would go along.
+
+    Only the origin is quoted, because a path or query may hold a session or what was sent.
+    """
+    try:
+        target = httpx2.URL(response.headers.get("location", ""))
+    except httpx2.InvalidURL:
+        target = httpx2.URL()
+    where = f"{target.scheme or 'https'}://{target.netloc.decode()[:255]}" if target.host else "another address"
+    return Finding(
+        "address-wrong",
+        f"The LMS redirects to {where} (HTTP {response.status_code}). Set lms.url to its final address, or exempt its "
+        "API from the sign-in page in front of it.",
+    )
+
+
+def read_retry_after(response: httpx2.Response) -> float | None:
+    """Return the seconds that ``Retry-After`` asks for, as a number or a date; None if it is missing or unreadable."""
+    value = response.headers.get("retry-after", "").strip()
+    if value.isascii() and value.isdecimal():
+        seconds = float(value)
+    elif (until := _parse_date(value)) is not None:
+        now = _parse_date(response.headers.get("date", "")) or datetime.now(UTC)  # the site's clock may be off
+        seconds = (until - now).total_seconds()
+    else:
+        return None
+    return min(max(seconds, 1.0), MAX_RETRY_AFTER_SECONDS)
+
+
+def create_connection_error(what: str, error: Exception) -> LmsUnavailableError:
+    """Return the error for a connection that failed, with a finding if it will not recover without a person."""
+    if find_verification_error(error) is not None:
+        message = f"{what} ({describe_failure(error)}); if its authority is your own, add it to ESRBRIDGE_CA_FILE"
+        return LmsUnavailableError(message, finding=UNTRUSTED_FINDING)
+    if isinstance(error, httpx2.ProxyError) and (status := str(error)[:3]) in ("403", "407"):
+        return LmsUnavailableError(f"{what}: the proxy refuses the connection (HTTP {status})", finding="proxy-refused")
+    return LmsUnavailableError(f"{what} ({describe_failure(error)})")
+
+
+def _parse_date(text: str) -> datetime | None:
+    try:
+        moment = parsedate_to_datetime(text)
+    except (ValueError, OverflowError):
+        return None
+    return moment if moment.tzinfo else moment.replace(tzinfo=UTC)
