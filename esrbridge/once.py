@@ -11,9 +11,11 @@ from rich.console import Console
 from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.folder import CONFIG, NOW, alone, clock_at, log_file
 from esrbridge.lms import embedded_site
+from esrbridge.notifications import create_notice_desk
 from esrbridge.progress import progress_bars
 from esrbridge.reports.report import collect
 from esrbridge.writing import wait_for_writers
+from services.console.notices.recipients import list_channels
 from shared.clock import Clock
 from shared.config import load_config
 from shared.settings.secrets import prove_secrets
@@ -27,6 +29,8 @@ async def run_once(folder: Path, now: datetime | None, screen: Console, *, bars:
     async def work(bridge: Bridge) -> dict[str, Any]:
         with progress_bars(screen, shown=bars) as on_progress:
             await bridge.until_idle(on_progress)
+        if list_channels(bridge.config):
+            await create_notice_desk(bridge).run_one_shot()
         return await collect(bridge)
 
     await asyncio.to_thread(wait_for_writers, folder, load_config(folder / CONFIG))

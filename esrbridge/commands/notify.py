@@ -1,6 +1,5 @@
-"""Commands about telling people: ``esrbridge notify``."""
+"""Commands about notifications: ``esrbridge notify``."""
 
-import getpass
 from typing import Annotated
 
 import typer
@@ -8,20 +7,27 @@ import typer
 from esrbridge.commands.options import Trust, awaited, out
 from esrbridge.exit_codes import ATTENTION, FINE
 
-app = typer.Typer(no_args_is_help=True, help="Tell people what needs somebody.")
+app = typer.Typer(no_args_is_help=True, help="Test the notification channels.")
 
 
 @app.callback()
 def notify() -> None:
-    """Tell people what needs somebody."""
+    """Test the notification channels."""
 
 
 @app.command("test")
-def try_places(target: Annotated[str, typer.Argument(help="URL of console.")], trust: Trust = "") -> None:
-    """Write to every place that a trust wants told. The exit code is 1 when one does not take it."""
-    from esrbridge.targets.remote import ask
+def send_test(
+    target: Annotated[str, typer.Argument(help="Folder of a one-shot bridge, or the URL of a running console.")],
+    trust: Trust = "",
+    hosting: Annotated[bool, typer.Option("--hosting", help="The hosting team's channels, not a trust's.")] = False,
+) -> None:
+    """Send a test message to each channel of a trust. The exit code is 1 when one fails, or there is none."""
+    from esrbridge.targets.notifications import Notifications
 
-    said = {"who": getpass.getuser(), "why": "a test"}
-    results = awaited(ask(target, trust, "POST", "/notices/test", json=said))
+    if hosting and trust:
+        raise typer.BadParameter("give --trust or --hosting, not both")
+    results = awaited(Notifications(target, trust).send_test(hosting=hosting))
     out(results)
-    raise typer.Exit(FINE if results and all(one["sent"] for one in results) else ATTENTION)
+    if not results:
+        typer.echo(f"no channel is configured under '{'console.' if hosting else ''}notify'", err=True)
+    raise typer.Exit(FINE if results and all(result["sent"] for result in results) else ATTENTION)

@@ -57,10 +57,11 @@ def build(context: Context) -> Component:
             Job("dead-letter-age", watch.run, seldom=True),
             Job("describe", console.describe, seldom=True),
             Job("carry-over", _until_done(context.broker.carry_over)),
-            # Without the token of a service nobody else can be asked: that is a bridge for a folder.
-            *([Job(desk.JOB, notices.run)] if context.api_token else []),
+            # An embedded bridge has no services to call over HTTP; see ``esrbridge.notifications``.
+            *([] if context.embedded else [Job(desk.JOB, notices.start_due)]),
         ),
         attention=matters,
+        leave=notices.close,
         build_router=lambda: _routes(context, schemas, planner, watch, reads, notices),
         guard=guard_of(context),
         pages=pages_of(context),

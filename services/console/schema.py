@@ -206,6 +206,7 @@ MATTERS: Final = notices.matters(METADATA)
 NIGHTS: Final = notices.nights(METADATA)
 TOLD: Final = notices.told(METADATA)
 NOTICES: Final = notices.notices(METADATA)
+FAILING_RECIPIENTS: Final = notices.failing_recipients(METADATA)
 
 SESSIONS: Final = web.sessions(METADATA)
 SIGN_INS: Final = web.sign_ins(METADATA)

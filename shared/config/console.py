@@ -6,7 +6,7 @@ from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
-from shared.config.notices import MailServer
+from shared.config.notices import MailServer, Place
 
 RoleName = Literal["viewer", "learning manager", "operator", "approver", "auditor"]
 
@@ -116,6 +116,8 @@ class ConsoleSettings(_Section):
     services: ServiceAddresses = ServiceAddresses()
     mail: MailServer | None = None
     """Takes the mails that trusts want by ``notify``."""
+    notify: tuple[Place, ...] = ()
+    """The hosting team's channels: alerts and one summary for all trusts."""
 
     @model_validator(mode="after")
     def _sign_in_has_an_address(self) -> Self:
@@ -136,7 +138,6 @@ class ConsoleSettings(_Section):
         sign_in = self.sign_in
         if sign_in is not None and sign_in.client_secret_file is not None:
             sign_in = sign_in.model_copy(update={"client_secret_file": folder / sign_in.client_secret_file})
-        mail = self.mail
-        if mail is not None and mail.password_file is not None:
-            mail = mail.model_copy(update={"password_file": folder / mail.password_file})
-        return self.model_copy(update={"tokens": tokens, "sign_in": sign_in, "mail": mail})
+        mail = self.mail.beside(folder) if self.mail else None
+        notify = tuple(place.beside(folder) for place in self.notify)
+        return self.model_copy(update={"tokens": tokens, "sign_in": sign_in, "mail": mail, "notify": notify})

@@ -1,4 +1,4 @@
-"""Whom a trust wants told of what needs somebody: the part ``notify`` of a trust in ``bridge.yaml``."""
+"""Notification settings in ``bridge.yaml``: ``notify`` of a trust or of the console, and ``console.mail``."""
 
 import hashlib
 from pathlib import Path
@@ -14,7 +14,7 @@ Address = Annotated[str, StringConstraints(pattern=r"^[^@\s<>,;]+@[^@\s<>,;]+$")
 
 
 class _Section(BaseModel):
-    model_config = ConfigDict(extra="forbid", frozen=True)
+    model_config = ConfigDict(extra="forbid", frozen=True, serialize_by_alias=True)
 
 
 class Quiet(_Section):
@@ -63,6 +63,16 @@ class Place(_Section):
         return self.model_copy(update=files)
 
 
+class MailOAuth(_Section):
+    """The OAuth2 client that logs in to the mail server: ``console.mail.oauth``."""
+
+    token_url: Annotated[str, StringConstraints(pattern=r"^(https://|http://(127\.0\.0\.1|localhost)[:/])[^\s@]+$")]
+    """The client secret is sent there, so plain HTTP is for this machine only."""
+    client_id: str = Field(min_length=1)
+    client_secret_file: Path
+    scope: str = Field(default="https://outlook.office365.com/.default", min_length=1)
+
+
 class MailServer(_Section):
     """The server that takes the bridge's mails: ``console.mail``."""
 
@@ -70,13 +80,24 @@ class MailServer(_Section):
     port: int = Field(default=587, ge=1, le=65535)
     security: Literal["starttls", "tls", "none"] = "starttls"
     user: str = ""
+    """With ``oauth``, the mailbox to log in to; by default the sender's."""
     password_file: Path | None = None
+    oauth: MailOAuth | None = None
     sender: Address
 
     @model_validator(mode="after")
     def _password_is_kept_secret(self) -> Self:
-        if bool(self.user) != bool(self.password_file):
+        if self.oauth and self.password_file:
+            raise ValueError("give 'password_file' or 'oauth', not both")
+        if not self.oauth and bool(self.user) != bool(self.password_file):
             raise ValueError("'user' and 'password_file' go together")
-        if self.user and self.security == "none":
-            raise ValueError("a password needs 'security: starttls' or 'tls'")
+        if (self.user or self.oauth) and self.security == "none":
+            raise ValueError("a login needs 'security: starttls' or 'tls'")
         return self
+
+    def beside(self, folder: Path) -> Self:
+        """Return the settings with relative paths read from ``folder``."""
+        if self.oauth:
+            oauth = self.oauth.model_copy(update={"client_secret_file": folder / self.oauth.client_secret_file})
+            return self.model_copy(update={"oauth": oauth})
+        return self.model_copy(update={"password_file": folder / self.password_file}) if self.password_file else self

@@ -13,6 +13,7 @@ from sqlalchemy.engine import URL, make_url
 from sqlalchemy.exc import ArgumentError
 
 from shared.errors import ConfigurationError
+from shared.tls import create_ssl_context
 
 _OF_LIBPQ: Final = frozenset(
     {
@@ -120,7 +121,7 @@ def _by_the_system(said: Mapping[str, str]) -> bool:
 
 
 def _trusted_by_the_system(said: Mapping[str, str]) -> ssl.SSLContext:
-    context = ssl.create_default_context()
+    context = create_ssl_context()
     context.check_hostname = said.get("sslmode") != "verify-ca"
     if certificate := said.get("sslcert"):
         try:

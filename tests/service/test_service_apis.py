@@ -261,7 +261,7 @@ async def test_without_a_configured_token_nobody_is_let_in(serve: Serve, service
 async def test_a_trust_that_is_no_number_is_refused_and_a_strange_path_is_not_found(serve: Serve, service: str) -> None:
     async with serve(service) as running:
         for method, path in routes(running.app):
-            for odd in () if path == "/v1/attention" else ("99", "99999", "abc", "99%31%0a", "991%27", "991 "):
+            for odd in () if "991" not in path else ("99", "99999", "abc", "99%31%0a", "991%27", "991 "):
                 answer = await asked(running, method, path.replace("991", odd))
                 assert (path, odd, answer.status_code) == (path, odd, 422)
         assert (await running.client.get("/v1/trusts/991/nothing-here")).status_code == 404

@@ -1,1 +1,1 @@
-"""Telling people what needs somebody, where they read it: by mail, in a channel, or by a webhook."""
+"""Notifications of what needs attention: by e-mail, in a chat channel, or by webhook."""

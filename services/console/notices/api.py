@@ -1,4 +1,4 @@
-"""API of notices: trying the places that a trust has named."""
+"""The routes that test notification channels."""
 
 from typing import Any
 
@@ -6,15 +6,21 @@ from fastapi import APIRouter, Depends
 
 from services.console.api import Decision, Vpd, storable
 from services.console.notices.desk import NoticeDesk
+from services.console.notices.recipients import HOSTING
 
 
 def make_notices_router(desk: NoticeDesk) -> APIRouter:
-    """Return the route."""
-    router = APIRouter(prefix="/v1/trusts/{vpd}/notices", tags=["notices"], dependencies=[Depends(storable)])
+    """Return the routes."""
+    router = APIRouter(prefix="/v1", tags=["notices"], dependencies=[Depends(storable)])
 
-    @router.post("/test")
-    async def test(vpd: Vpd, _: Decision) -> list[dict[str, Any]]:
-        """Write to each place that this trust wants told, and say which took it."""
+    @router.post("/trusts/{vpd}/notices/test")
+    async def send_test(vpd: Vpd, _: Decision) -> list[dict[str, Any]]:
+        """Send a test message to each channel of this trust, and return the results."""
         return await desk.test(vpd)
+
+    @router.post("/notices/test")
+    async def send_hosting_test(_: Decision) -> list[dict[str, Any]]:
+        """Send a test message to each channel of the hosting team, and return the results."""
+        return await desk.test(HOSTING)
 
     return router

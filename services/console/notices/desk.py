@@ -1,125 +1,121 @@
-"""Asks the services now and then what needs somebody, decides who is to be told, and sees to it that they are."""
+"""Polls the services for what needs attention, queues the notifications that are due, and has them delivered."""
 
+import asyncio
 import time
-from datetime import timedelta
+from collections.abc import Sequence
+from datetime import datetime
 from typing import Any, Final
 
-import structlog
+from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.needs import past
-from services.console.needs.asking import ask_services
-from services.console.notices import rules, store
-from services.console.notices.rules import Notice
-from services.console.notices.sending import send
-from services.console.notices.words import Text, text_of
+from services.console.needs.asking import ask_services, rank
+from services.console.notices import health, rules, store
+from services.console.notices.delivery import Dispatcher
+from services.console.notices.figures import read_night_figures
+from services.console.notices.recipients import HOSTING, Channel, list_channels
+from services.console.notices.words import MessageWriter, NightFigures
 from services.console.web.reads import Reads
 from shared.clock import LONDON
-from shared.config import BridgeConfig, TrustConfig
-from shared.config.notices import Place
+from shared.config import BridgeConfig
 from shared.db.unit import Work
-from shared.errors import BridgeError
 from shared.service.component import Attention
-from shared.transient import code_of
 
 JOB: Final = "notices"
 
-EVERY: Final = 60.0
-"""Seconds between two looks."""
-
-LONGEST_PAUSE: Final = timedelta(hours=1)
-"""Between two attempts to send a notice."""
-
-GIVEN_UP_AFTER: Final = timedelta(days=7)
-"""By then nobody wants to read it any more; the summaries since have said what still holds."""
-
-log = structlog.get_logger(__name__)
+POLL_SECONDS: Final = 60.0
 
 
 class NoticeDesk:
-    """Tells the places of all trusts."""
+    """Notifies the channels of all trusts and of the hosting team."""
 
     def __init__(self, work: Work, config: BridgeConfig, reads: Reads, own: Attention) -> None:
-        """``own``: says what of this service needs somebody."""
+        """``own`` returns the console's own issues."""
         self._work = work
         self._config = config
         self._reads = reads
         self._own = own
-        self._next = 0.0
+        self._channels = list_channels(config)
+        self._dispatcher = Dispatcher(work, config)
+        self._next_poll = 0.0
+
+    async def start_due(self) -> int:
+        """Poll if it is time to, and start the deliveries that are due; return their number. Needs ``close``."""
+        started = await self._dispatcher.start_due()  # first, so that a poll which fails holds up no retry
+        if time.monotonic() >= self._next_poll:
+            await self.look()
+            self._next_poll = time.monotonic() + POLL_SECONDS
+            started += await self._dispatcher.start_due()
+        return started
+
+    async def close(self) -> None:
+        """End the running deliveries."""
+        await self._dispatcher.close()
 
     async def run(self) -> int:
-        """Look when it is time to, then send what is due; return how much was sent."""
-        if time.monotonic() >= self._next:
-            await self.look()
-            self._next = time.monotonic() + EVERY
-        return await self._send_next()
+        """Like ``start_due``, but wait for the deliveries."""
+        started = await self.start_due()
+        await self._dispatcher.wait()
+        return started
 
-    async def look(self) -> None:
-        """Learn what needs somebody, and write down who is to be told what."""
+    async def run_one_shot(self) -> None:
+        """Send all that is due at the end of ``esrbridge once``. What fails is retried by the next run."""
+        await self._dispatcher.release_all()
+        await self.look(one_shot=True)
+        await self._dispatcher.start_due()
+        await self._dispatcher.wait()
+
+    async def look(self, *, one_shot: bool = False) -> None:
+        """Store the current issues, and queue the notifications that are due."""
         vpds, now = [trust.vpd for trust in self._config.trusts], self._work.clock.now()
-        said = await ask_services(self._reads)
-        unread = [service for service, matters in said.items() if matters is None]
+        reported = await ask_services(self._reads)
+        unread = [service for service, matters in reported.items() if matters is None]
         async with self._work.engine.begin() as connection:
             if not await store.is_free(connection):
-                return  # another replica looks
-            said["console"] = list(await self._own(connection, self._config.trusts, now))
-            for service, matters in said.items():
+                return  # another replica is polling
+            await health.prune_failures(connection, self._channels)
+            reported["console"] = list(await self._own(connection, self._config.trusts, now))
+            for service, matters in reported.items():
                 if matters is not None:
-                    await store.learn(connection, service, vpds, matters, now)
-            standing = await store.found(connection, vpds)
-            await past.note(connection, [one.matter for one in standing], vpds if not unread else (), now)
-            for trust in self._config.trusts:
-                found = [one for one in standing if one.matter.vpd == trust.vpd]
-                for place in trust.notify:
-                    told = await store.told(connection, trust.vpd, place.key)
-                    summed = await store.summed(connection, trust.vpd, place.key)
-                    due = rules.due(place, found, told, unread, summed, now)
-                    texts = [(notice, self._text(notice, trust)) for notice in due.notices]
-                    day = now.astimezone(LONDON).date()
-                    await store.note(connection, trust.vpd, place.key, due, texts, now, day)
+                    await store.learn(connection, service, matters, now)
             await store.forget(connection, now, vpds)
+            issues = await store.found(connection)
+            served = [issue.matter for issue in issues if issue.matter.vpd in vpds]
+            await past.note(connection, served, vpds if not unread else (), now)
+            await self._queue_due(connection, issues, unread, now, one_shot=one_shot)
 
     async def test(self, vpd: str) -> list[dict[str, Any]]:
-        """Write to each place of a trust at once, and return what became of it."""
-        trust = self._config.trust(vpd)
-        results = []
-        for number, place in enumerate(trust.notify if trust else ()):
-            assert trust is not None  # noqa: S101 - else there is no place
-            text, now = self._text(Notice("test", ()), trust), self._work.clock.now()
-            try:
-                await send(place, f"test-{vpd}-{int(now.timestamp())}-{number}", text, self._config.console.mail, now)
-            except (BridgeError, TimeoutError) as error:
-                reason = error.sentence if isinstance(error, BridgeError) else "it did not answer in time"
-                results.append({"place": _name(number, place), "sent": False, "reason": reason})
-            else:
-                results.append({"place": _name(number, place), "sent": True, "reason": ""})
-        return results
+        """Send a test message to each channel of a trust, or of ``HOSTING``, and return the results."""
+        return await asyncio.gather(*(self._test_channel(channel) for channel in self._channels if channel.vpd == vpd))
 
-    async def _send_next(self) -> int:
-        now = self._work.clock.now()
-        async with self._work.engine.begin() as connection:
-            row = await store.next_to_send(connection, now)
-            if row is None:
-                return 0
-            trust = self._config.trust(row.vpd)
-            place = next((one for one in (trust.notify if trust else ()) if one.key == row.place), None)
-            if place is None or now - row.made_at > GIVEN_UP_AFTER:
-                await store.settle(connection, row, next_at=None)
-                return 1
-            try:
-                text = Text(row.title, tuple(row.lines))
-                await send(place, f"{row.vpd}-{row.id}", text, self._config.console.mail, now)
-            except Exception as error:  # noqa: BLE001 - whatever a place does, the others are told
-                log.warning("notice not sent", vpd=row.vpd, code=code_of(error), error=type(error).__name__)
-                pause = min(LONGEST_PAUSE, timedelta(minutes=2**row.attempts))
-                await store.settle(connection, row, next_at=now + pause, code=code_of(error))
-            else:
-                await store.settle(connection, row, next_at=None, code="", sent_at=now)
-        return 1
+    async def _queue_due(
+        self,
+        connection: AsyncConnection,
+        issues: Sequence[rules.Found],
+        unread: Sequence[str],
+        now: datetime,
+        *,
+        one_shot: bool,
+    ) -> None:
+        today = now.astimezone(LONDON).date()
+        worst_first = sorted(issues, key=lambda issue: rank(issue.matter))
+        figures: dict[str, NightFigures] = {}
+        for channel in self._channels:
+            relevant = [issue for issue in worst_first if channel.vpd in (HOSTING, issue.matter.vpd)]
+            alerted = await store.told(connection, channel)
+            last_summary = await store.find_last_summary(connection, channel, today)
+            due = rules.due(channel.settings, relevant, alerted, unread, last_summary, now, one_shot=one_shot)
+            if any(notice.kind == "summary" for notice in due.notices):
+                vpds = {trust.vpd for trust in self._config.trusts if channel.vpd in (HOSTING, trust.vpd)}
+                figures |= await read_night_figures(self._reads, vpds - figures.keys(), unread, now)
+            writer = MessageWriter(self._config, channel.vpd)
+            await store.note(connection, channel, due, [writer.write(n, today, figures) for n in due.notices], now)
 
-    def _text(self, notice: Notice, trust: TrustConfig) -> Text:
-        return text_of(notice, trust, self._config.console.address or "")
-
-
-def _name(number: int, place: Place) -> str:
-    kind = "mail" if place.mail else "webhook" if place.webhook else "address_file"
-    return f"notify.{number} ({kind})"
+    async def _test_channel(self, channel: Channel) -> dict[str, Any]:
+        results = await self._dispatcher.send_test(channel, MessageWriter(self._config, channel.vpd).write_test())
+        failures = [results[key] for key in channel.recipients]
+        if len(set(failures)) == 1:
+            reasons = [failure.reason for failure in failures[:1] if failure]
+        else:  # by position, because commands print no e-mail address
+            reasons = [f"recipient {n}: {failure.reason}" for n, failure in enumerate(failures, 1) if failure]
+        return {"place": channel.name, "sent": not reasons, "reason": "; ".join(reasons)}

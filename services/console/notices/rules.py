@@ -1,7 +1,7 @@
-"""When a place is told what. No I/O here.
+"""Which notifications a channel is due. No I/O here.
 
-An alert names each cause once, however many records it has. What is over is told, too. The summary of a morning names
-all that stands, and says so when nothing does.
+An alert names each cause once, however many records it has, and its resolution is reported too. The morning summary
+lists every open issue, or says that there is none.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -13,42 +13,44 @@ from shared.attention.matters import Matter, What
 from shared.clock import LONDON
 from shared.config.notices import Place
 
-Kind = Literal["alert", "over", "summary", "test"]
+Kind = Literal["alert", "over", "summary"]
 
-Cause = tuple[What, str]
-"""What is the matter, and the code why."""
+Cause = tuple[str, What, str]
+"""The trust, the kind of issue, and its code."""
 
-PATIENCE: Final = timedelta(minutes=10)
-PATIENCES: Final[Mapping[What, timedelta]] = {What.LMS_WAITS: timedelta(hours=1), What.FILE_HELD: timedelta(hours=1)}
-"""How long a matter stands before it is told: much is over by itself, such as an LMS that is being updated."""
+ALERT_DELAY: Final = timedelta(minutes=10)
+ALERT_DELAYS: Final[Mapping[What, timedelta]] = {What.LMS_WAITS: timedelta(hours=1), What.FILE_HELD: timedelta(hours=1)}
+"""How long an issue lasts before its alert: many end unaided, such as an LMS that is being updated."""
 
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """A matter, and since when the bridge has known of it."""
+    """An issue, and since when the bridge has known of it."""
 
     matter: Matter
     found_at: datetime
 
     @property
     def cause(self) -> Cause:
-        """What one notice is about."""
-        return (self.matter.what, self.matter.code)
+        """What an alert is sent once for."""
+        return (self.matter.vpd, self.matter.what, self.matter.code)
 
 
 @dataclass(frozen=True, slots=True)
 class Notice:
-    """Something to be told to a place."""
+    """The content of a notification."""
 
     kind: Kind
     matters: Sequence[Matter]
     unread: Sequence[str] = ()
-    """Services that did not answer, so that nobody can say whether all is well."""
+    """Services that did not respond, so that nobody can say whether all is well."""
+    day: date | None = None
+    """The day whose summary it is."""
 
 
 @dataclass(frozen=True, slots=True)
 class Due:
-    """What is due at a place now. ``told`` and ``over`` are to be remembered."""
+    """What a channel is due now, with the causes that these notifications alert to and resolve."""
 
     notices: Sequence[Notice]
     told: Collection[Cause] = ()
@@ -60,29 +62,37 @@ def due(
     found: Iterable[Found],
     told: Collection[Cause],
     unread: Sequence[str],
-    summed: date | None,
+    last_summary: date | None,
     now: datetime,
+    *,
+    one_shot: bool = False,
 ) -> Due:
-    """Return what a place is to be told now.
+    """Return what a channel is due now. ``told``: the causes it has had an alert of.
 
-    ``told``: causes it had an alert of. ``summed``: the day of its last summary.
+    A ``one_shot`` run cannot wait: it alerts without delay, and before the summary's time it sends yesterday's summary
+    if that was missed. Otherwise a run scheduled for six o'clock would never send one.
     """
     local = now.astimezone(LONDON)
-    time, standing = local.strftime("%H:%M"), {one.cause: one for one in found}
+    time, issues = local.strftime("%H:%M"), {issue.cause: issue for issue in found}
     notices: list[Notice] = []
-    if place.summary and time >= place.summary and summed != local.date():
-        notices.append(Notice("summary", [one.matter for one in standing.values()], unread))
+    if place.summary and (one_shot or time >= place.summary):
+        day = local.date() - timedelta(days=0 if time >= place.summary else 1)
+        if last_summary is None or last_summary < day:
+            notices.append(Notice("summary", [issue.matter for issue in issues.values()], unread, day))
     if place.quiet is not None and place.quiet.holds(time):
         return Due(notices)
-    new = [one for cause, one in standing.items() if cause not in told and _urgent(place, one, now)]
-    over = [] if unread else [cause for cause in told if cause not in standing]
+    new = [
+        issue
+        for cause, issue in issues.items()
+        if cause not in told and issue.matter.what in place.alerts and (one_shot or _has_lasted(issue, now))
+    ]
+    over = [] if unread else [cause for cause in told if cause not in issues]
     if new:
-        notices.append(Notice("alert", [one.matter for one in new]))
+        notices.append(Notice("alert", [issue.matter for issue in new]))
     if over:
-        notices.append(Notice("over", [Matter("", what, 0, code) for what, code in sorted(over)]))
-    return Due(notices, [one.cause for one in new], over)
+        notices.append(Notice("over", [Matter(vpd, what, 0, code) for vpd, what, code in sorted(over)]))
+    return Due(notices, [issue.cause for issue in new], over)
 
 
-def _urgent(place: Place, one: Found, now: datetime) -> bool:
-    waited = now - one.found_at
-    return one.matter.what in place.alerts and waited >= PATIENCES.get(one.matter.what, PATIENCE)
+def _has_lasted(issue: Found, now: datetime) -> bool:
+    return now - issue.found_at >= ALERT_DELAYS.get(issue.matter.what, ALERT_DELAY)

@@ -1,7 +1,21 @@
-"""The tables of notices: what stands, what each place was told, and what is on its way there."""
+"""The tables of notifications: current issues, alerts sent, the delivery queue, and failing recipients."""
 
-from sqlalchemy import BigInteger, Column, Date, DateTime, Identity, Index, Integer, MetaData, Table, Text, text
-from sqlalchemy.dialects.postgresql import JSONB
+from sqlalchemy import (
+    BigInteger,
+    Boolean,
+    Column,
+    Date,
+    DateTime,
+    Identity,
+    Index,
+    Integer,
+    MetaData,
+    Table,
+    Text,
+    false,
+    text,
+)
+from sqlalchemy.dialects.postgresql import ARRAY, JSONB
 
 
 def matters(metadata: MetaData) -> Table:
@@ -61,6 +75,33 @@ def notices(metadata: MetaData) -> Table:
         Column("attempts", Integer, nullable=False, server_default="0"),
         Column("code", Text, nullable=False, server_default="", comment="why it could not be sent"),
         Column("sent_at", DateTime(timezone=True)),
+        Column(
+            "finished",
+            ARRAY(Text),
+            nullable=False,
+            server_default="{}",
+            comment="keys of the recipients that need no further attempt",
+        ),
+        Column(
+            "leased",
+            Boolean,
+            nullable=False,
+            server_default=false(),
+            comment="a replica is delivering it; next_at is when its lease ends",
+        ),
         Index("notices_to_send", "next_at", postgresql_where=text("next_at IS NOT NULL")),
         Index("notices_summaries", "vpd", "place", "day", postgresql_where=text("day IS NOT NULL")),
+    )
+
+
+def failing_recipients(metadata: MetaData) -> Table:
+    """Recipients whose last delivery failed."""
+    return Table(
+        "failing_recipients",
+        metadata,
+        Column("vpd", Text, primary_key=True),
+        Column("recipient", Text, primary_key=True),
+        Column("code", Text, nullable=False),
+        Column("reason", Text, nullable=False),
+        Column("since", DateTime(timezone=True), nullable=False),
     )

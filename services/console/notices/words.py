@@ -1,25 +1,20 @@
-"""What notices say. Never a name or a number of a person: whoever may see those follows the link."""
+"""The text of notifications. Never a name or a number of a person: whoever may see those follows the link."""
 
-from collections.abc import Mapping
-from dataclasses import dataclass
-from typing import Final
+from collections.abc import Mapping, Sequence
+from dataclasses import astuple, dataclass
+from datetime import date
+from typing import NamedTuple
 
 from services.console.needs.asking import PAGES
-from services.console.notices.rules import Kind, Notice
+from services.console.notices.recipients import HOSTING
+from services.console.notices.rules import Notice
 from shared.attention.matters import Matter
-from shared.config import TrustConfig
-
-TITLES: Final[Mapping[Kind, str]] = {
-    "alert": "needs somebody",
-    "over": "solved by itself",
-    "summary": "this morning",
-    "test": "a test",
-}
+from shared.config import BridgeConfig
 
 
 @dataclass(frozen=True, slots=True)
 class Text:
-    """A notice in words."""
+    """A notification's subject and paragraphs."""
 
     title: str
     lines: tuple[str, ...]
@@ -30,25 +25,131 @@ class Text:
         return "\n\n".join(self.lines)
 
 
-def text_of(notice: Notice, trust: TrustConfig, address: str) -> Text:
-    """Return what is told about a trust. ``address``: the console's, for links; empty without one."""
-    name = trust.name or f"Trust {trust.vpd}"
-    base = f"{address}/trusts/{trust.vpd}" if address else ""
-    lines = [_line(one, base, over=notice.kind == "over") for one in notice.matters]
-    if notice.unread:
-        lines.append(f"{', '.join(notice.unread)} did not answer: more may need somebody.")
-    if notice.kind == "test":
-        lines = ["This place is told what needs somebody in this trust. Nothing does because of this message."]
-    if notice.kind == "summary" and not lines:
-        lines = ["All is well. Nothing needs you."]
-    return Text(f"ESR Bridge, {name}: {TITLES[notice.kind]}", tuple(lines))
+@dataclass(frozen=True, slots=True)
+class FileFigures:
+    """Files received in the last 24 hours, and their records."""
+
+    files: int
+    complete: int
+    records: int
+    applied: int
+    failed: int
 
 
-def _line(one: Matter, base: str, *, over: bool) -> str:
-    what = one.what.meaning[:1].upper() + one.what.meaning[1:]
-    about = "; ".join(filter(None, (f"{one.number} in all" if one.number > 1 else "", one.code)))
-    said = f"{what}{f' ({about})' if about else ''}."
-    if over:
-        return said
-    link = f" {base}/{PAGES.get(one.what, 'tonight')}" if base else ""
-    return f"{said} {one.what.advice}{link}"
+@dataclass(frozen=True, slots=True)
+class SentFigures:
+    """Completions sent to ESR since yesterday."""
+
+    sent: int
+    confirmed: int
+    refused: int
+
+
+class NightFigures(NamedTuple):
+    """The night of one trust or of all; None where a service did not respond."""
+
+    files: FileFigures | None = None
+    sent: SentFigures | None = None
+
+
+class MessageWriter:
+    """Writes the messages for a trust's channels or, with ``HOSTING`` as the VPD, for the hosting team's."""
+
+    def __init__(self, config: BridgeConfig, vpd: str) -> None:
+        self._config = config
+        self._vpd = vpd
+
+    def write_test(self) -> Text:
+        """Return the message of ``esrbridge notify test``."""
+        return Text(
+            f"{self._heading}: test", ("This channel receives the bridge's notifications. No action is needed.",)
+        )
+
+    def write(self, notice: Notice, day: date, figures: Mapping[str, NightFigures]) -> Text:
+        """Return an alert, its resolution or a summary. Only a summary uses ``day`` and ``figures``."""
+        if notice.kind == "summary":
+            return self._write_summary(notice, day, figures)
+        if notice.kind == "over":
+            # The bridge sees only that an issue has gone, not whether somebody acted.
+            return Text(f"{self._heading}: resolved", tuple(f"Resolved: {self._describe(m)}" for m in notice.matters))
+        return Text(f"{self._heading}: needs attention", tuple(map(self._advise, notice.matters)))
+
+    @property
+    def _heading(self) -> str:
+        return f"ESR Bridge, {'all trusts' if self._vpd == HOSTING else self._name(self._vpd)}"
+
+    def _write_summary(self, notice: Notice, day: date, figures: Mapping[str, NightFigures]) -> Text:
+        vpds = [trust.vpd for trust in self._config.trusts] if self._vpd == HOSTING else [self._vpd]
+        nights = [figures.get(vpd, NightFigures()) for vpd in vpds]
+        total = _add_figures(nights)
+        lines = [self._advise(matter) for matter in notice.matters]
+        if notice.unread:
+            lines.append(f"{', '.join(notice.unread)} did not respond: more may need attention.")
+        lines = [*(lines or ["All is well. Nothing needs you."]), *_detail_figures(total)]
+        if self._vpd == HOSTING:
+            for vpd, night in zip(vpds, nights, strict=True):
+                issues = sum(matter.vpd == vpd for matter in notice.matters)
+                lines.append(f"{self._name(vpd)}: {_state_result(issues, notice.unread)}{_outline_figures(night)}.")
+        result = _state_result(len(notice.matters), notice.unread)
+        return Text(f"{self._heading}, {day.day} {day:%b %Y}: {result}{_outline_figures(total)}", tuple(lines))
+
+    def _name(self, vpd: str) -> str:
+        trust = self._config.last_said_of(vpd)
+        if trust is None or not trust.name.strip():
+            return "Hosting team" if vpd == HOSTING else f"Trust {vpd}"
+        name = " ".join(trust.name.split())
+        return f"{name} ({vpd})" if self._vpd == HOSTING else name
+
+    def _describe(self, matter: Matter) -> str:
+        trust = f"{self._name(matter.vpd)}: " if self._vpd == HOSTING else ""
+        meaning = matter.what.meaning[:1].upper() + matter.what.meaning[1:]
+        detail = "; ".join(filter(None, (f"{matter.number} in all" if matter.number > 1 else "", matter.code)))
+        return f"{trust}{meaning}{f' ({detail})' if detail else ''}."
+
+    def _advise(self, matter: Matter) -> str:
+        line, url = f"{self._describe(matter)} {matter.what.advice}", self._config.console.address
+        if not url:
+            return line
+        if self._config.trust(matter.vpd) is None:
+            return f"{line} {url}/"
+        return f"{line} {url}/trusts/{matter.vpd}/{PAGES.get(matter.what, 'tonight')}"
+
+
+def _state_result(issues: int, unavailable: Sequence[str]) -> str:
+    if issues:
+        return f"{_count(issues, 'issue')} {'needs' if issues == 1 else 'need'} attention"
+    return "status unknown" if unavailable else "all is well"
+
+
+def _add_figures(nights: Sequence[NightFigures]) -> NightFigures:
+    """A total is left out if any trust's part is missing: a partial sum would pass for the whole."""
+    files = [astuple(night.files) for night in nights if night.files]
+    sent = [astuple(night.sent) for night in nights if night.sent]
+    return NightFigures(
+        FileFigures(*map(sum, zip(*files, strict=True))) if 0 < len(files) == len(nights) else None,
+        SentFigures(*map(sum, zip(*sent, strict=True))) if 0 < len(sent) == len(nights) else None,
+    )
+
+
+def _outline_figures(night: NightFigures) -> str:
+    parts = [_count(night.files.files, "file"), _count(night.files.records, "record")] if night.files else []
+    parts += [f"{_count(night.sent.sent, 'completion')} sent"] if night.sent else []
+    return f" ({', '.join(parts)})" if parts else ""
+
+
+def _detail_figures(night: NightFigures) -> list[str]:
+    files, sent = night
+    return [
+        f"Files in the last 24 hours: {files.files:,} received, {files.complete:,} complete. "
+        f"Records: {files.records:,}, of which {files.applied:,} applied and {files.failed:,} failed."
+        if files
+        else "The figures of files are not available.",
+        f"Completions since yesterday: {sent.sent:,} sent to ESR, {sent.confirmed:,} confirmed, "
+        f"{sent.refused:,} refused."
+        if sent
+        else "The figures of completions are not available.",
+    ]
+
+
+def _count(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"

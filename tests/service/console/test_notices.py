@@ -1,228 +1,253 @@
-"""People are told by mail, in a channel and by a webhook, by real servers of each kind."""
+"""Who gets which notification and when, and what happens when a recipient fails."""
 
-import base64
-import hashlib
-import hmac
-import json
-import ssl
-import threading
-from collections.abc import AsyncIterator, Iterator, Mapping
-from contextlib import asynccontextmanager
-from dataclasses import dataclass
-from datetime import datetime, timedelta
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
-from typing import Any
+import asyncio
+from datetime import timedelta
 
-import httpx2
 import pytest
-from aiosmtpd.controller import Controller
-from aiosmtpd.smtp import AuthResult
-from fastapi import FastAPI, HTTPException
 
-from esrbridge.embedded import as_role
-from services.console import attention
-from services.console.notices.desk import NoticeDesk
-from services.console.web.reads import STEPS, Reads
-from shared.clock import LONDON, FixedClock
-from shared.config import BridgeConfig
-from shared.db.engine import make_engine
-from shared.db.unit import Work
-from shared.messaging.memory import MemoryBroker
-from tests.integration.transport.servers import LOOPBACK, free_ports, make_authority
+from services.console.notices.health import failing_channels
+from shared.attention.matters import Matter, What
+from tests.service.console.notice_rig import MORNING, issue, open_rig
+from tests.support.notifications import run_mail_server, run_receiver
+from tests.support.waiting import eventually
 
-MORNING = datetime(2026, 3, 4, 8, tzinfo=LONDON)
-
-
-class Mailbox:
-    """What arrived by SMTP."""
-
-    def __init__(self) -> None:
-        self.mails: list[tuple[list[str], str]] = []
-        self.away = False
-
-    async def handle_DATA(self, _: Any, __: Any, envelope: Any) -> str:  # noqa: N802 - the library calls it so
-        if self.away:
-            return "451 try again later"
-        self.mails.append((envelope.rcpt_tos, envelope.content.decode()))
-        return "250 taken"
-
-
-class Channel(ThreadingHTTPServer):
-    """What arrived by HTTP: headers and body."""
-
-    def __init__(self) -> None:
-        super().__init__(("127.0.0.1", 0), Door)
-        self.taken: list[tuple[Mapping[str, str], bytes]] = []
-
-
-class Door(BaseHTTPRequestHandler):
-    server: Channel
-
-    def do_POST(self) -> None:
-        body = self.rfile.read(int(self.headers["Content-Length"]))
-        self.server.taken.append(({name.lower(): value for name, value in self.headers.items()}, body))
-        self.send_response(200)
-        self.end_headers()
-
-    def log_message(self, *_: object) -> None:
-        """Say nothing."""
+GOOD, BAD, HOST = "colleague@trust.example", "gone@trust.example", "ops@host.example"
+ALERT, RESOLVED = "ESR Bridge, Example Hospital: needs attention", "ESR Bridge, Example Hospital: resolved"
 
 
 @pytest.fixture
-def channel() -> Iterator[Channel]:
-    with Channel() as server:
-        thread = threading.Thread(target=server.serve_forever)
-        thread.start()
-        yield server
-        server.shutdown()
-        thread.join()
+async def rig(module_database, passwords):
+    async with open_rig(module_database, passwords) as rig:
+        yield rig
 
 
 @pytest.fixture
-def mailbox(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Mailbox, dict[str, Any]]]:
-    """An SMTP server that wants TLS and a login, and the settings to reach it."""
-    authority = make_authority(tmp_path / "authority")
-    monkeypatch.setenv("SSL_CERT_FILE", str(authority.file))
-    context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
-    context.load_cert_chain(authority.certify(tmp_path / "server.pem", LOOPBACK))
-    box = Mailbox()
-
-    def login(_: Any, __: Any, ___: Any, ____: Any, given: Any) -> AuthResult:
-        return AuthResult(success=given.password == b"a password")
-
-    [port] = free_ports(1)
-    server = Controller(
-        box, hostname="127.0.0.1", port=port, tls_context=context, require_starttls=True, auth_required=True,
-        authenticator=login,
-    )  # fmt: skip
-    server.start()
-    (tmp_path / "password").write_text("a password\n")
-    said = {"host": "127.0.0.1", "port": port, "user": "bridge", "sender": "bridge@host.example"}
-    yield box, said | {"password_file": tmp_path / "password"}
-    server.stop()
+def mailbox():
+    with run_mail_server() as mailbox:
+        yield mailbox
 
 
-@dataclass
-class Rig:
-    desk: NoticeDesk
-    clock: FixedClock
-    said: dict[str, Any]
-    """By service; None: it does not answer."""
-
-    async def minute(self, **later: float) -> None:
-        """Let the desk look, and send all that is due."""
-        self.clock.moment += timedelta(**later)
-        await self.desk.look()
-        while await self.desk._send_next():
-            pass
+@pytest.fixture
+def receiver():
+    with run_receiver() as receiver:
+        yield receiver
 
 
-@asynccontextmanager
-async def rigged(
-    database: str, passwords: Mapping[str, str], *notify: Mapping[str, Any], mail: Mapping[str, Any] | None = None
-) -> AsyncIterator[Rig]:
-    said: dict[str, Any] = {service: [] for service in STEPS}
-
-    def service(name: str) -> FastAPI:
-        app = FastAPI()
-
-        @app.get("/v1/attention")
-        def attention() -> Any:
-            if said[name] is None:
-                raise HTTPException(503)
-            return said[name]
-
-        return app
-
-    clients = {
-        name: httpx2.AsyncClient(transport=httpx2.ASGITransport(service(name)), base_url=f"http://{name}")
-        for name in STEPS
-    }
-    config = BridgeConfig.model_validate(
-        {
-            "trusts": [{"vpd": "991", "name": "Example Hospital", "notify": notify}, {"vpd": "992"}],
-            "console": {"address": "https://bridge.example", "mail": mail},
-        }
-    )
-    engine = make_engine(as_role(database, "console", passwords["console"]), name="test", pool=4)
-    clock = FixedClock(MORNING)
-    try:
-        work = Work("console", engine, MemoryBroker(), clock)
-        yield Rig(NoticeDesk(work, config, Reads(clients), attention.matters), clock, said)
-    finally:
-        await engine.dispose()
-
-
-def one(what: str, number: int = 1, code: str = "", vpd: str = "991") -> dict[str, Any]:
-    return {"vpd": vpd, "what": what, "number": number, "code": code}
-
-
-async def test_a_silent_feed_is_mailed_once_and_its_end_too(
-    database: str, passwords: Mapping[str, str], mailbox: tuple[Mailbox, dict[str, Any]]
-) -> None:
-    box, mail = mailbox
-    place = {"mail": ["nights@trust.example", "esr@trust.example"], "summary": ""}
-    async with rigged(database, passwords, place, mail=mail) as rig:
-        rig.said["ingest"] = [one("feed-silent"), one("feed-silent", vpd="992")]
-        await rig.minute()
-        assert box.mails == []
-        await rig.minute(minutes=11)
-        await rig.minute(minutes=1)
-        rig.said["ingest"] = []
-        await rig.minute(minutes=1)
-    (to, alert), (_, over) = box.mails
-    assert to == ["nights@trust.example", "esr@trust.example"]
-    assert "Subject: ESR Bridge, Example Hospital: needs somebody" in alert
-    assert "https://bridge.example/trusts/991/files" in alert
-    assert "Subject: ESR Bridge, Example Hospital: solved by itself" in over
-
-
-async def test_a_mail_server_that_is_away_loses_nothing(
-    database: str,
-    passwords: Mapping[str, str],
-    mailbox: tuple[Mailbox, dict[str, Any]],
-    channel: Channel,
-    tmp_path: Path,
-) -> None:
-    box, mail = mailbox
-    box.away = True
-    (tmp_path / "address").write_text(f"json://127.0.0.1:{channel.server_port}/")
-    async with rigged(
-        database, passwords, {"mail": ["a@trust.example"]}, {"address_file": tmp_path / "address"}, mail=mail
-    ) as rig:
-        await rig.minute()
-        assert (box.mails, len(channel.taken)) == ([], 1)
-        box.away = False
-        await rig.minute(minutes=2)
-    assert len(box.mails) == 1
-    assert "All is well. Nothing needs you." in box.mails[0][1]
-
-
-async def test_a_webhook_knows_who_writes_and_a_service_that_is_silent_is_named(
-    database: str, passwords: Mapping[str, str], channel: Channel, tmp_path: Path
-) -> None:
+@pytest.fixture
+def webhook(receiver, tmp_path):
     (tmp_path / "secret").write_text("a secret\n")
-    place = {"webhook": f"http://127.0.0.1:{channel.server_port}/esr", "secret_file": tmp_path / "secret"}
-    async with rigged(database, passwords, place) as rig:
-        rig.said |= {"people": None, "outbound": [one("suspensions", 212)]}
-        await rig.minute()
-        await rig.minute(minutes=1)
-    [(headers, body)] = channel.taken
-    signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
-    signature = base64.b64encode(hmac.digest(b"a secret", signed, hashlib.sha256)).decode()
-    assert headers["webhook-signature"] == f"v1,{signature}"
-    lines = json.loads(body)["lines"]
-    assert lines[0].startswith("More accounts are to be closed in a day than the trust allows (212 in all).")
-    assert lines[1] == "people did not answer: more may need somebody."
+    return {"webhook": f"http://{receiver.host}/esr", "secret_file": tmp_path / "secret"}
 
 
-async def test_places_are_tried_at_once_and_each_says_what_is_wrong(
-    database: str, passwords: Mapping[str, str], channel: Channel, tmp_path: Path
-) -> None:
-    (tmp_path / "secret").write_text("a secret\n")
-    fine = {"webhook": f"http://127.0.0.1:{channel.server_port}/esr", "secret_file": tmp_path / "secret"}
-    async with rigged(database, passwords, fine, {"mail": ["a@trust.example"]}) as rig:
-        first, second = await rig.desk.test("991")
+async def raise_and_resolve(rig):
+    rig.issues["ingest"] = [issue("feed-silent")]
+    await rig.advance()
+    await rig.advance(minutes=11)
+    rig.issues["ingest"] = []
+    await rig.advance(seconds=1)
+
+
+async def list_failing(rig):
+    async with rig.work.reading() as connection:
+        matters = await failing_channels(connection, rig.config.trusts, rig.work.clock.now())
+    assert {matter.what for matter in matters} <= {What.NOTIFICATIONS_FAILING}
+    return [(matter.vpd, matter.code, matter.number) for matter in matters]
+
+
+async def test_an_issue_is_mailed_once_and_so_is_its_resolution(rig, mailbox):
+    rig.configure({"mail": [GOOD, "esr@trust.example"], "summary": ""}, mail=mailbox.settings)
+    rig.issues["ingest"] = [issue("feed-silent"), issue("feed-silent", vpd="992")]
+    await rig.advance()
+    assert mailbox.mails == []
+    await rig.advance(minutes=11)
+    await rig.advance(minutes=1)
+    rig.issues["ingest"] = []
+    await rig.advance(minutes=1)
+    (recipients, alert), (_, resolution) = mailbox.mails
+    assert recipients == [GOOD, "esr@trust.example"]
+    assert "https://bridge.example/trusts/991/files" in alert.get_content()
+    assert "992" not in alert.get_content()
+    assert (alert["Subject"], resolution["Subject"]) == (ALERT, RESOLVED)
+    assert resolution.get_content().strip() == "Resolved: ESR has sent no file for days."
+
+
+@pytest.mark.parametrize("bad", [BAD, "zoë@trust.example"])
+async def test_a_refused_address_is_not_retried_and_its_colleague_gets_each_message_once(rig, mailbox, bad):
+    mailbox.replies[bad] = "550 5.1.1 no such user"
+    rig.configure({"mail": [bad, GOOD]}, mail=mailbox.settings)
+    await raise_and_resolve(rig)
+    for _ in range(5):
+        await rig.advance(hours=1)
+    assert len(mailbox.received_by(GOOD)) == 3
+    assert mailbox.offered.count(bad) <= 3
+    assert await list_failing(rig) == [("991", "REFUSED", 1)]
+
+
+async def test_a_deferred_recipient_gets_every_message_later_and_in_order(rig, mailbox):
+    mailbox.replies[BAD] = "452 mailbox full"
+    rig.configure({"mail": [BAD, GOOD], "summary": ""}, mail=mailbox.settings)
+    await raise_and_resolve(rig)
+    assert (mailbox.subjects(GOOD), mailbox.subjects(BAD)) == ([ALERT, RESOLVED], [])
+    assert await list_failing(rig) == [("991", "NOT_SENT", 1)]
+    mailbox.replies.clear()
+    await rig.advance(hours=1)
+    assert mailbox.subjects(GOOD) == mailbox.subjects(BAD) == [ALERT, RESOLVED]
+    assert await list_failing(rig) == []
+
+
+@pytest.mark.parametrize(("reply", "delivered"), [("451 try again later", 1), ("554 rejected as spam", 0)])
+async def test_a_message_is_retried_after_4xx_but_not_after_5xx(rig, mailbox, reply, delivered):
+    mailbox.replies["DATA"] = reply
+    rig.configure({"mail": [GOOD]}, mail=mailbox.settings)
+    await rig.advance()
+    mailbox.replies.clear()
+    await rig.advance(minutes=2)
+    assert len(mailbox.mails) == delivered
+
+
+@pytest.mark.parametrize("kind", ["webhook", "address_file"])
+@pytest.mark.parametrize(("status", "attempts"), [(503, 2), (429, 2), (408, 2), (404, 1), (401, 1)])
+async def test_http_5xx_is_retried_and_most_4xx_are_not(rig, receiver, webhook, tmp_path, kind, status, attempts):
+    (tmp_path / "url").write_text(f"json://{receiver.host}/")
+    rig.configure(webhook if kind == "webhook" else {"address_file": tmp_path / "url"})
+    receiver.status = status
+    await rig.advance()
+    await rig.advance(minutes=2)
+    assert len(receiver.requests) == attempts
+
+
+async def test_retries_stay_hourly_for_a_week_and_never_hold_up_another_trust(rig, mailbox, receiver, webhook):
+    other = {"vpd": "992", "notify": [{"mail": [GOOD], "summary": ""}]}
+    rig.configure(webhook | {"summary": ""}, others=[other], mail=mailbox.settings)
+    receiver.status = 503
+    rig.issues["ingest"] = [issue("feed-silent")]
+    await rig.advance()
+    for _ in range(50):
+        await rig.advance(hours=1)
+    rig.issues["ingest"].append(issue("feed-silent", vpd="992"))
+    await rig.advance()
+    await rig.advance(minutes=11)
+    assert len(mailbox.mails) == 1
+    await rig.advance(days=6)
+    await rig.advance(hours=1)
+    assert len(receiver.requests) == 50
+    assert len({payload["id"] for payload in receiver.payloads}) == 1
+
+
+async def test_a_hanging_channel_delays_no_other_and_no_replica_repeats_it(rig, mailbox, receiver, webhook):
+    rig.configure(webhook, others=[{"vpd": "992", "notify": [{"mail": [GOOD]}]}], mail=mailbox.settings)
+    receiver.may_respond.clear()
+    running = asyncio.create_task(rig.advance())
+
+    async def count_arrivals():
+        return len(mailbox.mails), len(receiver.requests)
+
+    await eventually(count_arrivals, lambda counts: counts == (1, 1))
+    assert await rig.create_replica().run() == 0
+    receiver.may_respond.set()
+    await running
+    assert await count_arrivals() == (1, 1)
+    assert await list_failing(rig) == []
+
+
+async def test_a_delivery_cut_off_by_a_shutdown_is_taken_over_at_once(rig, receiver, webhook, monkeypatch):
+    monkeypatch.setattr("services.console.notices.delivery.SHUTDOWN_GRACE_SECONDS", 0)
+    rig.configure(webhook)
+    assert await rig.desk.start_due() == 1
+    await rig.desk.close()
+    assert await rig.create_replica().run() == 1
+    assert len({payload["id"] for payload in receiver.payloads}) == 1
+
+
+async def test_a_failure_ends_with_a_successful_test_or_when_the_recipient_is_removed(rig, mailbox):
+    mailbox.replies |= {BAD: "550 no such user", GOOD: "550 no such user"}
+    rig.configure({"mail": [GOOD, BAD]}, mail=mailbox.settings)
+    await rig.advance()
+    assert await list_failing(rig) == [("991", "REFUSED", 2)]
+    del mailbox.replies[GOOD]
+    reason = "recipient 2: the mail server answered 550 to the address"
+    assert await rig.desk.test("991") == [{"place": "notify.0 (mail)", "sent": False, "reason": reason}]
+    assert await list_failing(rig) == [("991", "REFUSED", 1)]
+    rig.configure({"mail": [GOOD]}, mail=mailbox.settings)
+    assert await list_failing(rig) == []
+
+
+async def test_each_channel_of_a_test_has_its_own_result(rig, webhook):
+    rig.configure(webhook, {"mail": [GOOD]})
+    first, second = await rig.desk.test("991")
     assert first == {"place": "notify.0 (webhook)", "sent": True, "reason": ""}
     assert (second["sent"], second["reason"]) == (False, "'console.mail' is needed before anybody can get mail")
+
+
+def make_file(age_hours, records, failed=0):
+    accounted = {"applied": records - failed, "dead_lettered": failed}
+    received_at = (MORNING - timedelta(hours=age_hours)).isoformat()
+    return {"received_at": received_at, "status": "complete", "records": records, "accounted": accounted}
+
+
+async def test_the_summary_has_date_result_and_figures_in_its_subject(rig, mailbox):
+    rig.configure({"mail": [GOOD], "alerts": []}, mail=mailbox.settings)
+    rig.files["991"] = [make_file(2, 1200, failed=3), make_file(5, 34), make_file(26, 999)]
+    rig.sent["991"] = [{"day": day, "sent": 12, "confirmed": 11, "refused": 1} for day in ("2026-03-03", "2026-03-02")]
+    await rig.advance()
+    rig.issues["outbound"] = [issue("suspensions", 212)]
+    await rig.advance(days=1)
+    rig.issues |= {"outbound": [], "ingest": None}
+    await rig.advance(days=1)
+    assert mailbox.subjects(GOOD) == [
+        "ESR Bridge, Example Hospital, 4 Mar 2026: all is well (2 files, 1,234 records, 12 completions sent)",
+        "ESR Bridge, Example Hospital, 5 Mar 2026: 1 issue needs attention (0 files, 0 records, 0 completions sent)",
+        "ESR Bridge, Example Hospital, 6 Mar 2026: status unknown (0 completions sent)",
+    ]
+    well, troubled, unknown = (message.get_content() for message in mailbox.received_by(GOOD))
+    assert "Records: 1,234, of which 1,231 applied and 3 failed." in well
+    assert "12 sent to ESR, 11 confirmed, 1 refused." in well
+    assert "(212 in all)" in troubled
+    assert "ingest did not respond" in unknown
+    assert "All is well" not in troubled + unknown
+
+
+async def test_the_hosting_team_gets_one_summary_and_one_alert_for_all_trusts(rig, mailbox):
+    rig.configure({"mail": [GOOD]}, mail=mailbox.settings, notify=[{"mail": [HOST]}])
+    rig.files |= {"991": [make_file(2, 100)], "992": [make_file(2, 20)]}
+    rig.issues["ingest"] = [issue("feed-silent", vpd="992")]
+    await rig.advance()
+    rig.issues["ingest"] += [issue("feed-silent")]
+    await rig.advance()
+    await rig.advance(minutes=11)
+    summary, alert = mailbox.received_by(HOST)
+    assert summary["Subject"] == (
+        "ESR Bridge, all trusts, 4 Mar 2026: 1 issue needs attention (2 files, 120 records, 0 completions sent)"
+    )
+    assert "Example Hospital (991): all is well (1 file, 100 records, 0 completions sent)." in summary.get_content()
+    assert "Trust 992: ESR has sent no file for days." in summary.get_content()
+    assert alert.get_content().count("ESR has sent no file for days.") == 2
+    assert not any("Trust 992" in message.get_content() for message in mailbox.received_by(GOOD))
+
+
+async def test_the_hosting_team_is_alerted_to_a_removed_trust_whose_issues_are_not_called_resolved(rig, mailbox):
+    console = {"mail": mailbox.settings, "notify": [{"mail": [HOST], "summary": ""}]}
+    rig.configure({"mail": [GOOD], "summary": ""}, **console)
+    rig.issues["ingest"] = [issue("feed-silent", vpd="992")]
+    await rig.advance()
+    await rig.advance(minutes=11)
+    rig.configure({"mail": [GOOD], "summary": ""}, others=(), **console)
+    rig.issues["ingest"], rig.own_issues = [], [Matter("992", What.TRUST_REMOVED, 1)]
+    for _ in range(3):
+        await rig.advance(minutes=11)
+    rig.own_issues = []
+    await rig.advance(minutes=1)
+    _, removed, resolved = (message.get_content() for message in mailbox.received_by(HOST))
+    assert removed.startswith("Trust 992: The trust is no longer in the settings")
+    assert resolved.startswith("Resolved: Trust 992: The trust is no longer in the settings")
+    assert mailbox.received_by(GOOD) == []
+
+
+async def test_a_failing_channel_of_the_hosting_team_is_no_trusts_issue(rig, mailbox):
+    mailbox.replies[HOST] = "550 no such user"
+    rig.configure(mail=mailbox.settings, notify=[{"mail": [HOST]}])
+    await rig.advance()
+    assert await list_failing(rig) == [("*", "REFUSED", 1)]
+    rig.configure(mail=mailbox.settings)
+    await rig.advance()
+    assert await list_failing(rig) == []

@@ -99,6 +99,7 @@ API: Final[Mapping[tuple[str, str], Right]] = MappingProxyType(
         ("POST", f"{_LETTER}/undo"): Right.DISCARD,
         ("POST", "/v1/trusts/{vpd}/people/file"): Right.PERSON,
         ("POST", "/v1/trusts/{vpd}/notices/test"): Right.MEND,
+        ("POST", "/v1/notices/test"): Right.MEND,  # names no trust, so only the shared token may
         ("GET", "/v1/trusts/{vpd}/needs"): Right.SEE,
         ("GET", "/v1/trusts/{vpd}/retelling"): Right.SEE,
         ("POST", "/v1/trusts/{vpd}/retelling"): Right.MEND,

@@ -6,6 +6,8 @@ from typing import Any, Final
 
 from starlette.responses import Response
 
+from services.console.notices.health import list_failing_recipients
+from services.console.notices.recipients import list_hosting_channels, list_trust_channels
 from services.console.web.site import Visit
 from shared.errors import ConfigurationError
 from shared.esr.profile import load_profile
@@ -37,6 +39,9 @@ async def show(visit: Visit) -> Response:
         (name, [row for row in rows if row[1] != NOT_SET and row not in dict(chosen).get(name, ())])
         for name, rows in everything
     ]
+    async with visit.site.work.reading() as connection:
+        failing = await list_failing_recipients(connection, list_trust_channels([visit.trust]))
+        hosting = await list_failing_recipients(connection, list_hosting_channels(visit.site.config.console))
     return visit.page(
         "settings.html",
         trust=visit.trust,
@@ -44,6 +49,8 @@ async def show(visit: Visit) -> Response:
         defaults=[(name, rows) for name, rows in rest if rows],
         kinds=await _kinds(visit),
         faults=visit.settings_faults,
+        failing=failing,
+        failing_hosting=hosting,
     )
 
 

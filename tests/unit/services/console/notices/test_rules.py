@@ -6,12 +6,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.console.notices.rules import PATIENCE, Found, Notice, due
-from services.console.notices.words import PAGES, text_of
+from services.console.notices.rules import ALERT_DELAY, Cause, Found, Notice, due
+from services.console.notices.words import PAGES, MessageWriter
 from services.console.web.access.rights import PAGES as ROUTES
 from shared.attention.matters import Matter, What
 from shared.clock import LONDON
-from shared.config import TrustConfig
+from shared.config import BridgeConfig
+from shared.config.console import ConsoleSettings
 from shared.config.notices import URGENT, Place
 
 NOON = datetime(2026, 3, 4, 12, tzinfo=LONDON)
@@ -23,30 +24,28 @@ def place(**said: object) -> Place:
     return Place.model_validate({"mail": ["nights@trust.example"], "summary": ""} | said)
 
 
-def kinds(
-    found: list[Found], told: set[tuple[What, str]] = frozenset(), *, at: datetime = NOON, **said: object
-) -> list[str]:  # type: ignore[assignment]
+def kinds(found: list[Found], told: set[Cause] = frozenset(), *, at: datetime = NOON, **said: object) -> list[str]:  # type: ignore[assignment]
     return [notice.kind for notice in due(place(**said), found, told, [], None, at).notices]
 
 
 def test_what_cannot_wait_is_told_once_and_its_end_too():
-    found, told = [Found(SILENT, NOON - timedelta(hours=2))], {(What.FEED_SILENT, "")}
+    found, told = [Found(SILENT, NOON - timedelta(hours=2))], {("991", What.FEED_SILENT, "")}
     first = due(place(), found, set(), [], None, NOON)
-    assert ([one.kind for one in first.notices], first.told) == (["alert"], [(What.FEED_SILENT, "")])
+    assert ([one.kind for one in first.notices], first.told) == (["alert"], [("991", What.FEED_SILENT, "")])
     assert kinds(found, told) == []
     last = due(place(), [], told, [], None, NOON)
-    assert ([one.kind for one in last.notices], last.over) == (["over"], [(What.FEED_SILENT, "")])
+    assert ([one.kind for one in last.notices], last.over) == (["over"], [("991", What.FEED_SILENT, "")])
 
 
 def test_what_passes_soon_and_what_can_wait_raise_no_alert():
-    assert kinds([Found(SILENT, NOON - PATIENCE + timedelta(seconds=1))]) == []
+    assert kinds([Found(SILENT, NOON - ALERT_DELAY + timedelta(seconds=1))]) == []
     assert kinds([Found(Matter("991", What.LMS_WAITS, 1, "LMS_UNAVAILABLE"), NOON - timedelta(minutes=30))]) == []
     assert kinds([Found(LETTERS, NOON - timedelta(days=2))]) == []
     assert kinds([Found(LETTERS, NOON - timedelta(days=2))], alerts=["dead-letters"]) == ["alert"]
 
 
 def test_nothing_is_called_over_while_a_service_does_not_answer():
-    assert due(place(), [], {(What.FEED_SILENT, "")}, ["ingest"], None, NOON).notices == []
+    assert due(place(), [], {("991", What.FEED_SILENT, "")}, ["ingest"], None, NOON).notices == []
 
 
 @pytest.mark.parametrize(("hour", "wanted"), [(3, []), (6, []), (7, ["alert"]), (19, ["alert"]), (20, [])])
@@ -68,31 +67,38 @@ def test_every_morning_has_one_summary_whatever_stands():
 
 @given(st.lists(st.sets(st.sampled_from(URGENT)), max_size=20))
 def test_whatever_comes_and_goes_each_beginning_and_each_end_is_told_once(days: list[set[What]]):
-    told: set[tuple[What, str]] = set()
+    told: set[Cause] = set()
     for what in days:
         found = [Found(Matter("991", one, 1), NOON - timedelta(days=1)) for one in sorted(what)]
         now = due(place(), found, told, [], None, NOON)
-        assert set(now.told) == {(one, "") for one in what} - told
-        assert set(now.over) == told - {(one, "") for one in what}
+        assert set(now.told) == {("991", one, "") for one in what} - told
+        assert set(now.over) == told - {("991", one, "") for one in what}
         told = told - set(now.over) | set(now.told)
-    assert told == {(one, "") for one in (days[-1] if days else ())}
+    assert told == {("991", one, "") for one in (days[-1] if days else ())}
+
+
+@pytest.mark.parametrize(("hours", "sent_at"), [([6, 30, 54], [6, 30, 54]), ([6, 7, 8, 9, 24, 31, 32], [6, 8, 32])])
+def test_one_shot_runs_send_a_summary_a_day_whenever_they_are_scheduled(hours: list[int], sent_at: list[int]):
+    last, sent = None, []
+    for hour in hours:
+        now = NOON + timedelta(hours=hour - 12)
+        for notice in due(place(summary="07:30"), [], set(), [], last, now, one_shot=True).notices:
+            last = notice.day
+            sent.append(hour)
+    assert sent == sent_at
 
 
 def test_a_notice_says_how_many_what_to_do_and_where():
-    text = text_of(
-        Notice("alert", [LETTERS]), TrustConfig(vpd="991", name="Example Hospital"), "https://bridge.example"
-    )
-    assert text.title == "ESR Bridge, Example Hospital: needs somebody"
+    config = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}], "console": {"address": "https://bridge.example"}})
+    text = MessageWriter(config, "991").write(Notice("alert", [LETTERS]), NOON.date(), {})
+    assert text.title == "ESR Bridge, Trust 991: needs attention"
     said = "A record could not be applied (212 in all). Mend the cause, and replay it."
     assert text.lines == (f"{said} https://bridge.example/trusts/991/dead-letters",)
 
 
-def test_a_morning_on_which_all_is_well_says_so_and_one_on_which_nobody_knows_does_not():
-    trust = TrustConfig(vpd="991")
-    assert text_of(Notice("summary", []), trust, "").body == "All is well. Nothing needs you."
-    assert (
-        text_of(Notice("summary", [], ["ingest"]), trust, "").body == "ingest did not answer: more may need somebody."
-    )
+def test_the_hosting_teams_quiet_hours_survive_being_stored():
+    console = ConsoleSettings(notify=(place(quiet={"from": "20:00", "until": "07:00"}),))
+    assert ConsoleSettings.model_validate(console.model_dump(mode="json", exclude_unset=True)) == console
 
 
 def test_links_lead_to_pages_that_there_are():

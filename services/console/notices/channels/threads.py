@@ -1,0 +1,17 @@
+"""Runs smtplib and Apprise, which block."""
+
+import asyncio
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from typing import TypeVar
+
+Result = TypeVar("Result")
+
+
+async def run_in_own_thread(call: Callable[[], Result]) -> Result:
+    """Run a call outside asyncio's small shared pool, which a few hanging channels would fill."""
+    executor = ThreadPoolExecutor(max_workers=1, thread_name_prefix="notification")
+    try:
+        return await asyncio.get_running_loop().run_in_executor(executor, call)
+    finally:
+        executor.shutdown(wait=False)

@@ -1,0 +1,57 @@
+"""The SQL of the delivery queue. A replica leases all waiting messages of a channel, which keeps them in order."""
+
+from collections.abc import Collection
+from datetime import datetime, timedelta
+from typing import Any, Final
+
+from sqlalchemy import Row, func, select, text, tuple_, update
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.console.schema import NOTICES
+
+LEASE: Final = timedelta(minutes=5)
+"""Renewed while a delivery runs, so it is how long the messages of a killed replica wait."""
+
+ChannelId = tuple[str, str]
+"""The VPD and the channel's key."""
+
+_CLAIM_LOCK: Final = 0x6E6F74696366
+_CHANNEL: Final = tuple_(NOTICES.c.vpd, NOTICES.c.place)
+_IS_WAITING: Final = NOTICES.c.next_at.is_not(None)
+
+
+async def claim_due(
+    connection: AsyncConnection, busy: Collection[ChannelId], now: datetime
+) -> dict[ChannelId, list[Row[Any]]]:
+    """Lease the waiting messages, oldest first, of each channel that has one due and is neither leased nor busy."""
+    due_channels = (
+        select(NOTICES.c.vpd, NOTICES.c.place)
+        .where(_IS_WAITING, _CHANNEL.not_in(list(busy)))
+        .group_by(NOTICES.c.vpd, NOTICES.c.place)
+        .having(func.min(NOTICES.c.next_at) <= now, ~func.bool_or(NOTICES.c.leased & (NOTICES.c.next_at > now)))
+    )
+    if not await connection.scalar(text("SELECT pg_try_advisory_xact_lock(:lock)"), {"lock": _CLAIM_LOCK}):
+        return {}
+    lease = update(NOTICES).where(_IS_WAITING, _CHANNEL.in_(due_channels)).values(leased=True, next_at=now + LEASE)
+    claimed: dict[ChannelId, list[Row[Any]]] = {}
+    for row in sorted(await connection.execute(lease.returning(NOTICES)), key=lambda row: row.id):
+        claimed.setdefault((row.vpd, row.place), []).append(row)
+    return claimed
+
+
+async def renew_leases(connection: AsyncConnection, channels: Collection[ChannelId], now: datetime) -> None:
+    """Extend the leases of channels that are still being delivered to."""
+    is_ours = NOTICES.c.leased & _CHANNEL.in_(list(channels)) & (NOTICES.c.next_at < now + LEASE / 2)
+    await connection.execute(update(NOTICES).where(is_ours).values(next_at=now + LEASE))
+
+
+async def release_leases(connection: AsyncConnection, channels: Collection[ChannelId], now: datetime) -> None:
+    """Make the leased messages of these channels due again."""
+    is_ours = NOTICES.c.leased & _IS_WAITING & _CHANNEL.in_(list(channels))
+    await connection.execute(update(NOTICES).where(is_ours).values(leased=False, next_at=now))
+
+
+async def update_message(connection: AsyncConnection, message: Row[Any], **values: Any) -> None:  # noqa: ANN401 - columns
+    """Record the outcome of an attempt, and end the message's lease."""
+    is_message = (NOTICES.c.vpd == message.vpd) & (NOTICES.c.id == message.id)
+    await connection.execute(update(NOTICES).where(is_message).values(leased=False, **values))

@@ -1,0 +1,55 @@
+"""The configured channels and their recipients. No I/O here."""
+
+import hashlib
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Final
+
+from shared.config import BridgeConfig, TrustConfig
+from shared.config.console import EVERY_TRUST, ConsoleSettings
+from shared.config.notices import Place
+
+HOSTING: Final = EVERY_TRUST
+"""Stands for the VPD in rows and issues of the hosting team's channels."""
+
+
+@dataclass(frozen=True, slots=True)
+class Channel:
+    """An entry of a trust's ``notify``, or of ``console.notify``."""
+
+    vpd: str
+    index: int
+    settings: Place
+
+    @property
+    def key(self) -> str:
+        """Identifies it in the tables. A trust and the hosting team may name the same recipients."""
+        return f"hosting-{self.settings.key}" if self.vpd == HOSTING else self.settings.key
+
+    @property
+    def name(self) -> str:
+        """Where it is in the settings, and its kind."""
+        kind = "mail" if self.settings.mail else "webhook" if self.settings.webhook else "address_file"
+        return f"{'console.' if self.vpd == HOSTING else ''}notify.{self.index} ({kind})"
+
+    @property
+    def recipients(self) -> dict[str, str]:
+        """The e-mail addresses by key. Any other channel is a single recipient without an address."""
+        if not self.settings.mail:
+            return {self.settings.key: ""}
+        return {hashlib.sha256(address.lower().encode()).hexdigest()[:16]: address for address in self.settings.mail}
+
+
+def list_trust_channels(trusts: Iterable[TrustConfig]) -> list[Channel]:
+    """Return the channels of these trusts."""
+    return [Channel(trust.vpd, index, place) for trust in trusts for index, place in enumerate(trust.notify)]
+
+
+def list_hosting_channels(console: ConsoleSettings) -> list[Channel]:
+    """Return the hosting team's channels."""
+    return [Channel(HOSTING, index, place) for index, place in enumerate(console.notify)]
+
+
+def list_channels(config: BridgeConfig) -> list[Channel]:
+    """Return every channel."""
+    return [*list_trust_channels(config.trusts), *list_hosting_channels(config.console)]

@@ -1,0 +1,95 @@
+"""Notifications of a one-shot folder: ``once``, ``notify test`` and ``check``."""
+
+import json
+
+import pytest
+import yaml
+from standardwebhooks.webhooks import Webhook
+
+from tests.e2e import story
+from tests.support.cli import run_cli
+from tests.support.embedded import keep_database_running
+from tests.support.notifications import run_mail_server, run_receiver
+
+VPD = "999"
+TEAM, HOST = "esr@trust.example", "ops@host.example"
+WHSEC = "whsec_dHdlbnR5LWZvdXIgYnl0ZXMgb2Yga2V5"
+TEAMS_WORKFLOW = (
+    "https://example.environment.api.powerplatform.com:443/powerautomate/automations/direct/workflows/0a1b"
+    "/triggers/manual/paths/invoke?api-version=1&sp=%2Ftriggers%2Fmanual%2Frun&sv=1.0&sig=s3cret"
+)
+
+
+def write_settings(folder, notify, console=None, **secrets):
+    trust = story.trust(VPD, {"driver": "files"}) | {"name": "Example", "notify": notify}
+    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust], "console": console or {}}))
+    for name, content in secrets.items():
+        (folder / name).write_text(content)
+
+
+def test_once_sends_the_summary_and_alerts_and_repeats_nothing(tmp_path):
+    with run_mail_server() as mailbox, run_receiver() as receiver, keep_database_running(tmp_path):
+        notify = [{"mail": [TEAM]}, {"webhook": f"http://{receiver.host}/", "secret_file": "hook"}]
+        write_settings(tmp_path, notify, {"mail": mailbox.settings}, hook=WHSEC)
+        story.put(tmp_path, VPD, story.FULL, story.sample(VPD, story.FULL))
+        report = json.loads(run_cli("once", tmp_path, "--json", "--now", "2026-03-02T06:00", code=None).stdout)
+        [summary] = mailbox.subjects(TEAM)
+        records = report["trusts"][VPD]["files"][0]["records"]
+        assert summary.startswith("ESR Bridge, Example, 2 Mar 2026: ")
+        assert summary.endswith(f"(1 file, {records} records, 0 completions sent)")
+        [(_, headers, body)] = receiver.requests
+        assert Webhook(WHSEC).verify(body, headers)["title"] == summary
+
+        story.put(tmp_path, VPD, story.FIRST_CHANGES, b"not an ESR file\r\n")
+        for _ in range(2):
+            run_cli("once", tmp_path, "--now", "2026-03-02T06:05", code=1)
+        _, alert = mailbox.received_by(TEAM)
+        assert "A file was refused as a whole" in alert.get_content()
+
+
+def test_notify_test_works_on_a_folder(tmp_path):
+    with run_mail_server() as mailbox, keep_database_running(tmp_path):
+        write_settings(tmp_path, [{"mail": [TEAM]}], {"mail": mailbox.settings, "notify": [{"mail": [HOST]}]})
+        results = json.loads(run_cli("notify", "test", tmp_path).stdout)
+        assert results == [{"place": "notify.0 (mail)", "sent": True, "reason": ""}]
+        assert (mailbox.subjects(TEAM), mailbox.subjects(HOST)) == (["ESR Bridge, Example: test"], [])
+        run_cli("notify", "test", tmp_path, "--hosting")
+        assert mailbox.subjects(HOST) == ["ESR Bridge, all trusts: test"]
+        mailbox.replies[TEAM] = "550 no such user"
+        assert "answered 550" in run_cli("notify", "test", tmp_path, code=1).stdout
+
+
+@pytest.mark.parametrize("of_hosting_team", [False, True])
+@pytest.mark.parametrize(
+    ("channel", "secret", "error"),
+    [
+        ({"address_file": "secret"}, "msteams://s3cret/b/c", "use the URL of a Teams workflow"),
+        (
+            {"address_file": "secret"},
+            "json://chat.example/ nonsense://s3cret",
+            "does not hold a URL that Apprise knows",
+        ),
+        ({"webhook": "https://hooks.example:port/", "secret_file": "secret"}, "s3cret", "no valid host and port"),
+        ({"webhook": "https://hooks.example/", "secret_file": "secret"}, "whsec_s3cret!", "a key in base64"),
+        ({"address_file": "missing"}, "", "missing cannot be read"),
+        ({"mail": [TEAM]}, "", "'console.mail' is needed"),
+    ],
+)
+def test_check_finds_a_channel_that_cannot_work(tmp_path, of_hosting_team, channel, secret, error):
+    trusts, hosts = ([], [channel]) if of_hosting_team else ([channel], [])
+    write_settings(tmp_path, trusts, {"notify": hosts}, secret=secret)
+    output = run_cli("check", tmp_path, "--json", code=1).stdout
+    [fault] = json.loads(output)["faults"]
+    assert fault["place"].startswith("console.notify.0." if of_hosting_team else "trusts.0.notify.0.")
+    assert error in fault["text"]
+    assert "s3cret" not in output
+
+
+def test_check_accepts_the_url_of_a_teams_workflow_and_reads_the_mail_servers_secret(tmp_path):
+    oauth = {"token_url": "https://login.example/token", "client_id": "us", "client_secret_file": "client"}
+    console = {"mail": {"host": "smtp.example", "sender": HOST, "oauth": oauth}}
+    write_settings(tmp_path, [{"address_file": "teams"}], console, teams=TEAMS_WORKFLOW)
+    assert "console.mail.oauth.client_secret_file" in run_cli("check", tmp_path, code=1).stdout
+    run_cli("check", tmp_path, "--no-secrets")
+    (tmp_path / "client").write_text("s3cret")
+    run_cli("check", tmp_path)

@@ -1,0 +1,87 @@
+"""The notifier on a real database, with stand-ins for the services that it polls."""
+
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+
+import httpx2
+from fastapi import FastAPI, HTTPException
+
+from esrbridge.embedded import as_role
+from services.console.notices.desk import NoticeDesk
+from services.console.web.reads import STEPS, Reads
+from shared.clock import LONDON, FixedClock
+from shared.config import BridgeConfig
+from shared.db.engine import make_engine
+from shared.db.unit import Work
+from shared.messaging.memory import MemoryBroker
+
+MORNING = datetime(2026, 3, 4, 8, tzinfo=LONDON)
+
+
+def issue(what, number=1, code="", vpd="991"):
+    return {"vpd": vpd, "what": what, "number": number, "code": code}
+
+
+@dataclass
+class Rig:
+    work: Work
+    config: BridgeConfig | None = None
+    desk: NoticeDesk | None = None
+    issues: dict = field(default_factory=lambda: {service: [] for service in STEPS})
+    """By service; None if it is down."""
+    own_issues: list = field(default_factory=list)
+    files: dict = field(default_factory=dict)
+    sent: dict = field(default_factory=dict)
+
+    def configure(self, *notify, name="Example Hospital", others=({"vpd": "992"},), **console):
+        """Set the channels of trust 991, the other trusts, and the ``console`` section."""
+        trusts = [{"vpd": "991", "name": name, "notify": notify}, *others]
+        console = {"address": "https://bridge.example"} | console
+        self.config = BridgeConfig.model_validate({"trusts": trusts, "console": console})
+        self.desk = self.create_replica()
+
+    def create_replica(self):
+        async def read_own_issues(*_):
+            return self.own_issues
+
+        clients = {
+            name: httpx2.AsyncClient(transport=httpx2.ASGITransport(self._create_app(name)), base_url=f"http://{name}")
+            for name in STEPS
+        }
+        return NoticeDesk(self.work, self.config, Reads(clients), read_own_issues)
+
+    async def advance(self, **delay):
+        """Move the clock, poll, and deliver all that is due."""
+        self.work.clock.moment += timedelta(**delay)
+        await self.desk.look()
+        while await self.desk.run():
+            pass
+
+    def _create_app(self, service):
+        app = FastAPI()
+
+        @app.get("/v1/attention")
+        async def list_issues():
+            if self.issues[service] is None:
+                raise HTTPException(503)
+            return self.issues[service]
+
+        @app.get("/v1/trusts/{vpd}/files")
+        async def list_files(vpd: str):
+            return self.files.get(vpd, [])
+
+        @app.get("/v1/trusts/{vpd}/completions/nights")
+        async def list_sent(vpd: str, since: str):
+            return [day for day in self.sent.get(vpd, []) if day["day"] >= since]
+
+        return app
+
+
+@asynccontextmanager
+async def open_rig(database, passwords):
+    engine = make_engine(as_role(database, "console", passwords["console"]), name="test", pool=4)
+    try:
+        yield Rig(Work("console", engine, MemoryBroker(), FixedClock(MORNING)))
+    finally:
+        await engine.dispose()

@@ -1,0 +1,28 @@
+"""The settings page names the recipients that notifications do not reach."""
+
+from services.console.notices.desk import NoticeDesk
+from shared.config import TrustConfig
+from shared.config.console import ConsoleSettings
+from tests.service.console.web.rig import ADDRESS, web
+from tests.support.notifications import run_mail_server
+
+
+async def test_a_trust_sees_its_failing_recipient_but_no_address_of_the_hosting_team(module_database, passwords):
+    with run_mail_server() as mailbox:
+        mailbox.replies = {"gone@trust.example": "550 no such user", "ops@host.example": "451 later"}
+        console = ConsoleSettings(address=ADDRESS, mail=mailbox.settings, notify=[{"mail": ["ops@host.example"]}])
+        trust = TrustConfig(vpd="991", notify=[{"mail": ["esr@trust.example", "gone@trust.example"]}])
+        async with web(module_database, passwords["console"], console=console) as pages:
+            site = pages.site
+            object.__setattr__(site, "config", site.config.model_copy(update={"trusts": (trust,)}))
+            desk = NoticeDesk(site.work, site.config, site.reads, None)
+            await desk.test("991")
+            await desk.test("*")
+            await pages.sign_in("operator")
+            page = (await pages.browser.get("/trusts/991/settings")).text
+    section = page.partition("Notifications that are not delivered")[2].partition("</section>")[0]
+    assert "gone@trust.example" in section
+    assert "the mail server answered 550 to the address" in section
+    assert "console.notify.0 (mail)" in section
+    assert "esr@trust.example" not in section
+    assert "ops@host.example" not in page
