@@ -24,7 +24,7 @@ from esrbridge.local.processes import (
     read_pid,
     wait_until,
 )
-from esrbridge.local.wheel import let_through, programs_for, server_account
+from esrbridge.local.wheel import make_runnable, programs_for, server_account
 from shared.errors import BackendUnavailableError
 
 #: Seconds for a start with recovery after a crash, and for an orderly stop.
@@ -104,7 +104,7 @@ class Cluster:
         """
         programs = programs_for(self.data)
         if self.account:
-            let_through(programs)
+            programs = make_runnable(programs, self.account)
         if not self.data.exists():
             self._make(programs)
         if not wait_until(lambda: self._starts(programs, port), START_SECONDS, pause=0.2):

@@ -3,6 +3,7 @@
 import shutil
 import signal
 import subprocess
+import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -12,7 +13,7 @@ from cryptography import x509
 from sqlalchemy.engine import make_url
 
 from esrbridge.local.processes import free_ports
-from esrbridge.local.wheel import let_through, server_account
+from esrbridge.local.wheel import server_account
 from tests.integration.transport.servers import make_authority
 from tests.support.prerequisites import require_program
 from tests.support.waiting import TIMEOUT_SECONDS, wait_for_port
@@ -58,7 +59,9 @@ def pgbouncer(folder: Path, url: str, *, mode: str = "session", pool: int = 20, 
     )
     account = server_account()
     if account is not None:  # like PostgreSQL it does not run as root
-        let_through(folder)
+        for path in (folder, *folder.parents):
+            if Path(tempfile.gettempdir()) in path.parents:  # pytest's own folders, which it makes private
+                path.chmod(path.stat().st_mode | 0o001)
         for path in (folder, *folder.iterdir()):
             shutil.chown(path, account)
     with (folder / "log").open("wb") as log:
