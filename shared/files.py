@@ -1,7 +1,8 @@
-"""Files that appear whole or not at all."""
+"""Files that appear whole or not at all, and that only their owner and group can read."""
 
 import os
 import shutil
+import stat
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -11,6 +12,20 @@ from shared.errors import StorageUnavailableError
 
 MOST_BYTES: Final = 4 * 1024**3
 """Of a file that is read: several times the largest that a trust has."""
+
+
+def create_private_file(path: Path) -> BinaryIO:
+    """Open a file for writing personal data: others get no access, and the umask decides what the group gets."""
+    return open(path, "wb", opener=_open_private)
+
+
+def _open_private(path: str, flags: int) -> int:
+    descriptor = os.open(path, flags, 0o660)
+    with suppress(OSError):  # a share may not have modes, or the file may be another user's
+        mode = os.fstat(descriptor).st_mode
+        if stat.S_ISREG(mode) and mode & stat.S_IRWXO:  # it existed already
+            os.fchmod(descriptor, stat.S_IMODE(mode) & ~stat.S_IRWXO)
+    return descriptor
 
 
 def put_file(path: Path, content: bytes) -> None:
@@ -47,7 +62,7 @@ def _put_written(path: Path, write: Callable[[BinaryIO], None]) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     temporary = path.with_name(f".{path.name}.part")
     try:
-        with temporary.open("wb") as file:
+        with create_private_file(temporary) as file:
             write(file)
             file.flush()
             os.fsync(file.fileno())

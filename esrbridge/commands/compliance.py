@@ -15,6 +15,7 @@ from rich.text import Text
 from esrbridge.commands.options import Now, Trust, awaited, failing, out
 from shared.choices import MOST_PEOPLE, ComplianceBy, ComplianceStatus
 from shared.errors import ConfigurationError
+from shared.files import create_private_file
 
 Format = Literal["text", "json", "csv", "xlsx"]
 
@@ -78,7 +79,8 @@ def _tell(said: dict[str, Any], form: Format, output: Path | None) -> None:
 
     if output is not None:
         part = output.with_name(f".{output.name}.part")
-        part.write_bytes(written_as(said, form) if form in ("csv", "xlsx") else _as_text(said, form).encode())
+        with create_private_file(part) as export:
+            export.write(written_as(said, form) if form in ("csv", "xlsx") else _as_text(said, form).encode())
         part.replace(output)
         typer.echo(f"{output}: {len(said['rows'])} rows")
     elif form == "csv":

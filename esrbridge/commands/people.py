@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Literal
 import typer
 
 from esrbridge.commands.options import Now, Trust, Why, answer, awaited, failing
+from shared.files import create_private_file
 
 if TYPE_CHECKING:
     from esrbridge.targets.people import People
@@ -45,8 +46,8 @@ def file(
     if output is None:
         typer.echo(told)
         return
-    with failing():
-        output.write_text(told, encoding="utf-8")
+    with failing(), create_private_file(output) as export:
+        export.write(told.encode())
 
 
 @app.command()

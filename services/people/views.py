@@ -1,4 +1,4 @@
-"""What operators are shown of people. Names, birth dates and NI numbers only where they are asked for."""
+"""What operators are shown of people. Names, e-mail addresses, birth dates and NI numbers only on request."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -24,7 +24,16 @@ _SHOWN: Final = frozenset(
 )  # fmt: skip
 """Columns that tell nothing private; the others are masked."""
 
-_MASKED: Final = ("birth_date", "ni_number")
+_MASKED: Final = (
+    "title",
+    "first_name",
+    "middle_names",
+    "last_name",
+    "preferred_name",
+    "email",
+    "birth_date",
+    "ni_number",
+)
 
 
 async def person(

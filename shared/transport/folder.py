@@ -9,6 +9,7 @@ from typing import TypeVar
 
 from shared.config.connections import Connection
 from shared.errors import TransportFolderError, TransportUnavailableError
+from shared.files import create_private_file
 from shared.transport.aside import Aside
 from shared.transport.local import opened, read_block, sync_folder
 from shared.transport.names import decoded
@@ -109,7 +110,7 @@ def _pour(path: Path, sink: Sink) -> None:
 
 
 def _write(path: Path, read: Callable[[], bytes]) -> None:
-    with path.open("wb") as file:
+    with create_private_file(path) as file:
         while block := read():
             file.write(block)
         file.flush()

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 from shared.errors import StorageUnavailableError, TransportUnavailableError
+from shared.files import create_private_file
 from shared.transport.port import BLOCK
 
 _UNFINISHED: Final = ".collecting."
@@ -26,7 +27,7 @@ class Landing:
         self.received = 0
         with storage_explained():
             folder.mkdir(parents=True, exist_ok=True)
-            self._file = self._part.open("wb")
+            self._file = create_private_file(self._part)
 
     @property
     def sha256(self) -> str:

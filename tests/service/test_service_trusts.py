@@ -198,8 +198,8 @@ async def test_people_shows_a_trusts_people_and_the_same_id_elsewhere_is_someone
         assert await get(running, f"{MINE}/people/summary") == {"employee": 1, "leaver": 1}
         assert await get(running, f"{THEIRS}/people/summary") == {"applicant": 1, "employee": 1}
         assert await get(running, f"{EMPTY}/people/summary") == {}
-        assert (await get(running, f"{MINE}/people/7"))["last_name"] == "Invented-991"
-        assert (await get(running, f"{THEIRS}/people/7"))["last_name"] == "Invented-992"
+        assert (await get(running, f"{MINE}/people/7?reveal=true"))["last_name"] == "Invented-991"
+        assert (await get(running, f"{THEIRS}/people/7?reveal=true"))["last_name"] == "Invented-992"
         await get(running, f"{MINE}/people/9", 404)
         await get(running, f"{EMPTY}/people/7", 404)
 

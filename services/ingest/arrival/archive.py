@@ -22,6 +22,7 @@ from shared import events
 from shared.config import TrustConfig
 from shared.db.unit import Work
 from shared.errors import StorageUnavailableError
+from shared.files import create_private_file
 
 CHUNK: Final = 1024 * 1024
 
@@ -67,7 +68,7 @@ class Archive:
         digest = hashlib.sha256()
         with _writing():
             folder.mkdir(parents=True, exist_ok=True)
-            target = temporary.open("wb")
+            target = create_private_file(temporary)
         try:
             while chunk := source.read(CHUNK):
                 digest.update(chunk)

@@ -51,7 +51,9 @@ def test_a_list_of_the_trust_is_taken_and_accounted_for_and_its_people_are_shown
     assert (shown["state"], shown["kind"], shown["birth_date"]) == ("non_staff", "volunteer", "***")
     assert shown["facts"][0]["file"] == "list.csv"
     assert shown["facts"][0]["columns"]["last_name"] == "***"
+    assert not any(value in json.dumps(shown) for value in ("Orla", "Mockford", "1990"))
     (revealed,) = run("show", folder, "N-V1", "--reveal")
+    assert (shown["first_name"], revealed["first_name"]) == ("***", "Orla")
     assert (revealed["birth_date"], revealed["facts"][0]["columns"]["last_name"]) == ("1990-01-15", "Mockford")
     assert "nobody of this trust" in run("show", folder, "7", code=2)
 
@@ -93,7 +95,8 @@ async def test_the_same_by_http_and_only_with_a_token(
     engine = make_engine(as_role(module_database, "people", passwords["people"]), name="test")
     rows = [
         {"vpd": "991", "person_id": one, "state": "employee", "revision": 1, "file_no": 1, "employee_number": "20001",
-         "person": {"person_id": one, "state": "employee", "employee_number": "20001", "ni_number": "QQ123456C"}}
+         "person": {"person_id": one, "state": "employee", "employee_number": "20001", "ni_number": "QQ123456C",
+                    "email": "orla@trust.example"}}
         for one in ("1", "2")
     ]  # fmt: skip
     async with engine.begin() as connection:
@@ -101,7 +104,8 @@ async def test_the_same_by_http_and_only_with_a_token(
     await engine.dispose()
     async with serve("people") as service:
         assert [one["person_id"] for one in await get(service, "/people?q=20001")] == ["1", "2"]
-        assert (await get(service, "/people/1"))["ni_number"] == "***"
+        masked = await get(service, "/people/1")
+        assert (masked["ni_number"], masked["email"], masked["employee_number"]) == ("***", "***", "20001")
         assert (await get(service, "/people/1?reveal=true"))["ni_number"] == "QQ123456C"
         assert await get(service, "/people/due") == []
         assert await get(service, "/duplicates") == []
@@ -144,6 +148,7 @@ def test_everything_held_of_one_person_is_handed_out_with_a_reason(folder: Path,
     assert "Mockford" in json.dumps(said)
     assert "N-V2" not in json.dumps([part for part in said["services"][0]["sections"] if part["name"] == "people"])
     run("file", folder, "N-V1", "--why", "request 12", "--format", "csv", "--output", tmp_path / "file.csv", code=None)
+    assert not (tmp_path / "file.csv").stat().st_mode & 0o007
     assert "people,facts,1,data.last_name,Mockford" in (tmp_path / "file.csv").read_text(encoding="utf-8")
     assert "nothing is held" in run("file", folder, "N-V9", "--why", "request 12", code=2)
     assert "--why" in run("file", folder, "N-V1", "--why", " ", code=2)

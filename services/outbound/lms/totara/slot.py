@@ -21,6 +21,7 @@ from shared.errors import (
     LmsUnavailableError,
     TransientError,
 )
+from shared.files import create_private_file
 from shared.saved.names import is_passed_over
 from shared.transport.port import Remote, Session
 from shared.transport.remote import LaterRemote
@@ -102,7 +103,7 @@ class FolderSlot:
     def _stage(self, name: str, content: bytes) -> None:
         with self._writing():
             self._ready.mkdir(parents=True, exist_ok=True)
-            with self._part(name).open("wb") as file:
+            with create_private_file(self._part(name)) as file:
                 file.write(content)
                 file.flush()
                 os.fsync(file.fileno())

@@ -1,0 +1,54 @@
+"""Files with personal data are readable by their owner and group only."""
+
+import os
+import stat
+
+import pytest
+
+from esrbridge.commands.compliance import _tell
+from services.ingest.arrival.archive import Archive
+from services.outbound.lms.totara.slot import make_slot
+from shared.config.connections import Connection
+from shared.files import put_file
+from shared.transport.folder import _write
+from shared.transport.local import Landing
+
+
+def archive(folder):
+    (folder.parent / "source").write_bytes(b"x")
+    Archive(folder).keep("999", folder.parent / "source")
+
+
+def fetch(folder):
+    landing = Landing(folder, "file", 1)
+    landing.write(b"x")
+    landing.finish(0)
+
+
+def put_after_a_crash(folder):
+    (folder / ".file.part").touch()
+    put_file(folder / "file", b"x")
+
+
+WRITERS = {
+    "archive": archive,
+    "fetched file": fetch,
+    "file for ESR or the LMS": lambda folder: put_file(folder / "file", b"x"),
+    "over an earlier release's leftover": put_after_a_crash,
+    "file on a share": lambda folder: _write(folder / "file", bytes),
+    "HR Import": lambda folder: make_slot(Connection(), folder, folder)._stage("user.csv", b"x"),
+    "compliance export": lambda folder: _tell({"rows": []}, "json", folder / "list.json"),
+}
+
+
+@pytest.mark.parametrize(("umask", "mode"), [(0o022, 0o640), (0o002, 0o660), (0o077, 0o600)], ids=oct)
+@pytest.mark.parametrize("write", WRITERS.values(), ids=WRITERS)
+def test_others_have_no_access_and_the_umask_decides_for_the_group(tmp_path, write, umask, mode):
+    folder = tmp_path / "written"
+    folder.mkdir()
+    before = os.umask(umask)
+    try:
+        write(folder)
+    finally:
+        os.umask(before)
+    assert {stat.S_IMODE(path.stat().st_mode) for path in folder.rglob("*") if path.is_file()} == {mode}
