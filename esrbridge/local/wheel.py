@@ -100,7 +100,7 @@ def make_runnable(programs: Path, account: str) -> Path:
 
 
 def _can_run(programs: Path, account: str) -> bool:
-    command = [programs / "postgres", "--version"]
+    command = [str(programs / "postgres"), "--version"]
     try:
         subprocess.run(command, user=account, group=account, extra_groups=[], cwd="/", capture_output=True, check=True)  # noqa: S603
     except (OSError, subprocess.CalledProcessError):
