@@ -108,8 +108,8 @@ class LmsCode(Code):
     )
     L109 = (
         "L109",
-        "a spreadsheet has spoilt the value: a number cut short (1.2E+07), or an error (#N/A)",
-        "Format the column as text, enter the value again and hand in the file again, or edit and replay the record.",
+        "a spreadsheet has spoilt the value: a number cut short (1.2E+07), an error (#N/A), or two columns merged",
+        "Enter the value again as text, in a cell of its own, and send the file again; or edit and replay the record.",
     )
     L110 = (
         "L110",
@@ -120,6 +120,54 @@ class LmsCode(Code):
         "L201",
         "like the reference of somebody who is known, but for zeros at its beginning, which spreadsheets drop",
         "Write the reference as it is known, or give a new person another one; then replay the record.",
+    )
+    L202 = (
+        "L202",
+        "the reference belongs to somebody with another name or date of birth",
+        (
+            "Is this another person? Give them a reference of their own in the list, and discard the record. "
+            "If it is the same person, change one detail at a time, each in a list of its own."
+        ),
+    )
+    L301 = (
+        "L301",
+        "columns of the file are ignored (warning)",
+        "Nothing, unless one of them is meant to be read: then give it the heading that the manual names.",
+    )
+    L302 = (
+        "L302",
+        "the file's code page was guessed (warning)",
+        "Check names with accents, and save the file as CSV UTF-8 in future.",
+    )
+    L303 = (
+        "L303",
+        "a name holds a symbol where a letter was probably meant; it is kept as it is (warning)",
+        "Correct the name, and save the file as CSV UTF-8 or as a workbook: other formats lack some letters.",
+    )
+
+
+class AccountCode(Code):
+    """Warnings about an account: a value that an LMS would refuse was replaced, so that the person has an account."""
+
+    A101 = (
+        "A101",
+        "the person has no first name; the account has their preferred name or a hyphen",
+        "Nothing, if the person has only one name. Otherwise have it entered at the source; the account follows.",
+    )
+    A102 = (
+        "A102",
+        "the user name had characters that an LMS refuses, or was too long or reserved; the account has another",
+        "Tell the person their user name. With single sign-on, check that it still matches.",
+    )
+    A103 = (
+        "A103",
+        "a name had angle brackets or control characters, or more than 100 characters; the account has it without",
+        "Have the name corrected at the source if it is wrong; the account follows.",
+    )
+    A104 = (
+        "A104",
+        "the e-mail address is not one that an LMS takes; the account has one that takes no mail",
+        "Have the address corrected at the source; the account follows.",
     )
 
 

@@ -5,7 +5,7 @@ from typing import Final
 from services.competency.renewal.warn import Code as RenewalCode
 from shared import errors
 from shared.accounting import REASONS
-from shared.codes import Code, CompletionCode, ConfirmationCode, LmsCode, MessageCode
+from shared.codes import AccountCode, Code, CompletionCode, ConfirmationCode, LmsCode, MessageCode
 from shared.config.mappings import MappingCode
 from shared.errors import BridgeError
 from shared.esr.faults import FileCode, RecordCode
@@ -16,6 +16,7 @@ _KINDS: Final[tuple[tuple[str, type[Code]], ...]] = (
     ("Completions from the LMS", LmsCode),
     ("Completions that are not with ESR", CompletionCode),
     ("Answers of ESR to completion files", ConfirmationCode),
+    ("Warnings about accounts", AccountCode),
     ("Messages", MessageCode),
     ("Checks of mappings", MappingCode),
     ("Warnings of dates and renewals", RenewalCode),

@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from shared.codes import Code
+from shared.codes import Code, LmsCode
 
 
 class FileCode(Code):
@@ -119,6 +119,11 @@ class FileCode(Code):
         "File is larger than any the bridge reads",
         "Look whether the right file was sent; then ask the sender for it in parts.",
     )
+    F021 = (
+        "F021",
+        "Checking the file failed unexpectedly",
+        "Report it, with ingest's log. Recheck the file after a corrected release, or discard it and ask for another.",
+    )
 
 
 class RecordCode(Code):
@@ -188,6 +193,11 @@ class RecordCode(Code):
         "R113",
         "A date of birth cannot be right; it is kept as it is (warning)",
         "Have it corrected at the source.",
+    )
+    R114 = (
+        "R114",
+        "The first name is empty; the person is taken without one (warning)",
+        "Nothing, if the person has only one name. Otherwise have it entered at the source.",
     )
     B201 = (
         "B201",
@@ -262,9 +272,17 @@ class RecordCode(Code):
 
 
 _WARNINGS = frozenset(
-    {RecordCode.R105, RecordCode.R109, RecordCode.R112, RecordCode.R113, RecordCode.B208, RecordCode.B209}
-)
+    {
+        RecordCode.R105, RecordCode.R109, RecordCode.R112, RecordCode.R113, RecordCode.R114, RecordCode.B208,
+        RecordCode.B209, LmsCode.L301, LmsCode.L302, LmsCode.L303,
+    }
+)  # fmt: skip
 _WARNING_VALUES = frozenset(code.value for code in _WARNINGS)
+
+
+def is_warning(code: str) -> bool:
+    """Whether a file or a record with a fault of this code is loaded all the same."""
+    return code in _WARNING_VALUES
 
 
 @dataclass(frozen=True, slots=True)
@@ -283,7 +301,7 @@ class Fault:
     @property
     def warning(self) -> bool:
         """Whether the record is loaded all the same."""
-        return self.code in _WARNING_VALUES
+        return is_warning(self.code)
 
 
 @dataclass(slots=True)

@@ -326,7 +326,7 @@ def test_every_code_says_what_it_means_and_how_to_mend_it() -> None:
         assert code == code.value == code.name
         assert code.meaning
         assert code.advice.endswith(".")
-    expected = {"R105", "R109", "R112", "R113", "B208", "B209"}
+    expected = {"R105", "R109", "R112", "R113", "R114", "B208", "B209"}
     assert {code for code in RecordCode if code.warning} == expected
     assert {code for code in RecordCode if Fault(code, 0, None, "").warning} == expected
     assert all("(warning)" in code.meaning for code in RecordCode if code.warning)
