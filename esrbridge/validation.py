@@ -14,7 +14,7 @@ from rich.progress import Progress
 
 from esrbridge.documents.codes import advice
 from shared.errors import ConfigurationError
-from shared.esr.faults import Fault
+from shared.esr.faults import Fault, FileCode
 from shared.esr.profile import Profile, load_profile
 from shared.esr.validate import Validation, validate_file
 from shared.lms.files import LmsProfile, LmsValidation, is_lms_profile, load_lms_profile, validate_lms_file
@@ -63,6 +63,10 @@ def validate_path(path: Path, profile: str, vpd: str | None, bars: Progress, out
             fine = check(entry, outlet) and fine
         except OSError as error:
             outlet.end({"file": entry.name, "profile": profile, "status": "unreadable", "reason": error.strerror or ""})
+            fine = False
+        except Exception as error:  # noqa: BLE001 - the other files of the folder are still checked
+            reason = f"{FileCode.F021}: {FileCode.F021.meaning} ({type(error).__name__})"
+            outlet.end({"file": entry.name, "profile": profile, "status": "unreadable", "reason": reason})
             fine = False
     if not checked:
         raise ConfigurationError(f"{path} holds no files")

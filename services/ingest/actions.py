@@ -19,7 +19,7 @@ Action = Literal["release", "discard", "recheck"]
 
 OFFERS: Final[dict[str, tuple[Action, ...]]] = {
     "held": ("release", "discard"),
-    "quarantined": ("recheck",),
+    "quarantined": ("recheck", "discard"),
     "refused": ("recheck",),
 }
 """What may be done with a file in which status."""
@@ -87,6 +87,8 @@ class FileDesk:
             values: dict[str, Any] = {"released": True, "status": "held"}
         elif action == "discard":
             values = {"status": "discarded"}
+            if row.status == "quarantined":
+                values |= {"previous_run": None, "current_run": None}  # a faulty file's window must not count
             await roster.forget(unit.connection, row.vpd, row.sha256)
             cause = events.Cause(row.stream, row.name, row.number)
             said = events.FileQuarantined(vpd=row.vpd, cause=cause, status="discarded", code=row.code)

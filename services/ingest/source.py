@@ -25,6 +25,7 @@ class Checked:
     faults: tuple[Fault, ...] = ()
     previous_run: datetime | None = None
     current_run: datetime | None = None
+    warnings: tuple[Fault, ...] = ()
 
 
 class Place(msgspec.Struct, frozen=True, gc=False):
@@ -88,6 +89,10 @@ class Source(Protocol):
 
     def name_of(self, name: str) -> str:
         """Return the name as the format spells it; a name that is not of the format comes back unchanged."""
+        ...
+
+    def identify(self, name: str) -> Checked:
+        """Return what the name alone says of a file, for one that could not be checked."""
         ...
 
     def check(self, path: Path, name: str, vpd: str) -> Checked:

@@ -119,7 +119,7 @@ async def set_checked(connection: AsyncConnection, vpd: str, name: str, sha256: 
             reason=first.text if first else "",
             faults=[
                 {"code": fault.code, "line": fault.line, "column": fault.column, "text": fault.text}
-                for fault in checked.faults
+                for fault in checked.faults or checked.warnings
             ],
             stream=checked.stream,
             kind=checked.kind,
@@ -247,6 +247,7 @@ def describe(row: AnyRow) -> dict[str, Any]:
         "code": row.code,
         "reason": row.reason,
         "faults": row.faults,
+        "warned_records": row.warnings,
         "repeats": row.repeats,
         "records": row.records,
         "accounted": accounted,

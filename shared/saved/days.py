@@ -2,7 +2,7 @@
 
 import re
 from datetime import datetime, timedelta
-from typing import Final, Literal
+from typing import Final, Generic, Literal, TypeVar
 
 LAST_CENTURY: Final = 70
 """Years of two digits from here on are of the last century, as everywhere in POSIX."""
@@ -11,6 +11,7 @@ LAST_CENTURY_OF_BIRTHS: Final = 30
 """The same for births, as in Excel."""
 
 Order = Literal["day", "month"]
+Place = TypeVar("Place")
 
 _MONTHS: Final = (
     "january february march april may june july august september october november december".split()  # noqa: SIM905
@@ -32,20 +33,51 @@ _FORMS: Final = tuple(
 )
 _SERIAL: Final = re.compile(r"[1-9][0-9]{4}(?:\.[0-9]+)?")
 """Days since the last day but one of 1899, as spreadsheets count; shorter ones would be years or numbers."""
-_FIRST_SERIAL: Final = datetime(1899, 12, 30)  # noqa: DTZ001 - the zone is the reader's
-_NUMBERS: Final = re.compile(r"([0-9]{1,2})[/.-]([0-9]{1,2})[/.-](?:[0-9]{4}|[0-9]{2})\b")
+EXCEL_EPOCH: Final = datetime(1899, 12, 30)  # noqa: DTZ001 - the zone is the reader's
+_DAY_MILLISECONDS: Final = 86_400_000
+_NUMBERS: Final = re.compile(r"\s*([0-9]{1,2})[/.-]([0-9]{1,2})[/.-](?:[0-9]{4}|[0-9]{2})(?![0-9])")
 
 
 def moment_of(said: str, *, birth: bool = False) -> datetime | None:
     """Return the moment that a text says, at midnight when it says a day alone; None when it says none."""
     said = " ".join(said.split())  # thin and hard blanks among them
     if _SERIAL.fullmatch(said):
-        told = _FIRST_SERIAL + timedelta(days=float(said), milliseconds=500)
-        return told.replace(microsecond=0)
+        return convert_serial(float(said), EXCEL_EPOCH)
     for form in _FORMS:
         if found := form.fullmatch(said):
             return _built(found.groupdict(), LAST_CENTURY_OF_BIRTHS if birth else LAST_CENTURY)
     return None
+
+
+def convert_serial(serial: float, epoch: datetime) -> datetime | None:
+    """Return the time that a spreadsheet's count of days stands for, to the second; None outside the calendar.
+
+    23:59:59.997, which is how SQL Server writes the end of a day, stays on its day.
+    """
+    try:
+        days, milliseconds = divmod(round(serial * _DAY_MILLISECONDS), _DAY_MILLISECONDS)
+        seconds = min(milliseconds + 500, _DAY_MILLISECONDS - 1) // 1000
+        return epoch + timedelta(days=days, seconds=seconds) if days >= 0 else None
+    except (OverflowError, ValueError):
+        return None
+
+
+class MonthFirstDetector(Generic[Place]):
+    """Finds out whether a table writes the month first, in which case its other dates would be misread."""
+
+    def __init__(self) -> None:
+        self.place: Place | None = None
+        """Of the first date that has the month first, as long as no date has the day first."""
+        self.day_first = False
+        """Whether a date has the day first. A month above twelve is then a slip, and a fault of its row only."""
+
+    def add(self, text: str, place: Place) -> None:
+        """Check one date of the table."""
+        order = order_of(text)
+        if order == "day":
+            self.place, self.day_first = None, True
+        elif order == "month" and self.place is None and not self.day_first:
+            self.place = place
 
 
 def order_of(said: str) -> Order | None:

@@ -11,7 +11,7 @@ Further = Literal["refuse", "unlike", "ignore"]
 
 _SIGNS: Final = re.compile(r"[\W_]+")
 _WORDS: Final = re.compile(r"[^\W_]+")
-_TOO_COMMON: Final = frozenset({"id", "name", "of", "the", "number", "no"})
+_TOO_COMMON: Final = frozenset({"id", "idnumber", "name", "of", "on", "the", "number", "no", "date"})
 """Words that make no two headings alike."""
 
 
@@ -21,6 +21,8 @@ class Heading:
 
     name: str
     needed: bool = True
+    aliases: tuple[str, ...] = ()
+    """Other headings that mean the same; they count only where the table lacks ``name``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,9 +59,12 @@ class Headings:
     wanted: tuple[Heading, ...]
     further: Further = "ignore"
     _folded: dict[str, str] = field(init=False, repr=False, compare=False, default_factory=dict)
+    _aliases: dict[str, set[str]] = field(init=False, repr=False, compare=False, default_factory=dict)
 
     def __post_init__(self) -> None:
         self._folded.update({one.name: folded(one.name) for one in self.wanted})
+        for heading in self.wanted:
+            self._aliases[heading.name] = set(map(folded, heading.aliases)) - set(self._folded.values())
 
     def find(self, cells: Sequence[str]) -> Found:
         """Tell what a row says as a row of headings: as it is written, else by its letters and digits alone."""
@@ -71,6 +76,7 @@ class Headings:
         for one in self.wanted:
             places = [place for place, cell in enumerate(cells) if cell == one.name]
             places = places or alike.get(self._folded[one.name], [])
+            places = places or [place for alias in self._aliases[one.name] for place in alike.get(alias, ())]
             if len(places) > 1:
                 twice.append(one.name)
             elif places:

@@ -12,6 +12,7 @@ import msgspec
 
 from shared.codes import LmsCode
 from shared.errors import FileRefusedError
+from shared.saved.code_pages import choose_code_page
 
 LONGEST_ROW: Final = 512 * 1024
 """Bytes of one row, over however many lines; more is a quotation mark that is never closed, or not such a file."""
@@ -20,6 +21,7 @@ LONGEST_VALUE: Final = 64 * 1024
 """Characters of one value."""
 
 _CHUNK: Final = 64 * 1024
+_SAMPLE_BYTES: Final = 256 * 1024
 _BYTE_ORDER_MARK: Final = b"\xef\xbb\xbf"
 
 
@@ -28,7 +30,7 @@ class Form(Protocol):
 
     @property
     def encoding(self) -> str:
-        """What a file is in that is not UTF-8. For UTF-8 itself that is Windows-1252, as Excel saves CSV."""
+        """What a file is in that is not UTF-8. With "utf-8", the code page is detected."""
         ...
 
     @property
@@ -103,7 +105,7 @@ class _Place:
 
 def _lines(file: BinaryIO, encoding: str, place: _Place) -> Iterator[str]:
     """Yield the decoded lines of a file to ``csv.reader``, which asks for the next only when a row goes on."""
-    tried, other = "utf-8", "windows-1252" if encoding == "utf-8" else encoding
+    tried = "utf-8"
     for raw in _raw_lines(file):
         if raw is None or place.row_bytes + len(raw) > LONGEST_ROW:
             raise csv.Error  # as for a quotation mark that is never closed, which it mostly is
@@ -115,21 +117,31 @@ def _lines(file: BinaryIO, encoding: str, place: _Place) -> Iterator[str]:
         try:
             text = told.decode(tried)
         except UnicodeDecodeError:
-            if tried == other or _has_utf_8(file):
+            if tried != "utf-8" or not (code_page := detect_code_page(file)):
                 raise
-            tried = other
+            tried = code_page if encoding == "utf-8" else encoding
             text = told.decode(tried)
         yield text
 
 
-def _has_utf_8(file: BinaryIO) -> bool:
-    """Tell whether any line is UTF-8 beyond ASCII: then a line that is not is damaged, and no sign of an encoding."""
-    place = file.tell()
+def detect_code_page(file: BinaryIO) -> str:
+    """Return the code page of the whole file, wherever reading stands; empty for ASCII and UTF-8.
+
+    If any line is UTF-8 beyond ASCII, a line that is not is damaged, and no sign of a code page.
+    """
+    place, sample = file.tell(), bytearray()
     file.seek(0)
     try:
-        return any(not (line is None or line.isascii()) and _is_utf_8(line) for line in _raw_lines(file))
+        for line in _raw_lines(file):
+            if line is None or line.isascii():
+                continue
+            if _is_utf_8(line):
+                return ""
+            if len(sample) < _SAMPLE_BYTES:
+                sample += line
     finally:
         file.seek(place)
+    return choose_code_page(bytes(sample)) if sample else ""
 
 
 def _is_utf_8(line: bytes) -> bool:

@@ -4,21 +4,22 @@ import itertools
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
 from io import SEEK_END
 from typing import BinaryIO, Final
 
 from shared.codes import LmsCode
 from shared.files import MOST_BYTES
-from shared.saved.headings import Found, Headings
+from shared.saved.code_pages import CODE_PAGE_NAMES, WINDOWS
+from shared.saved.headings import Found, Headings, letters
 from shared.saved.recoded import as_utf_8
-from shared.saved.rows import Form, Row, UnreadableFileError, read_rows
+from shared.saved.rows import Form, Row, UnreadableFileError, detect_code_page, read_rows
 from shared.saved.workbooks import Sheet, is_workbook, sheets_of
 
 MOST_ABOVE: Final = 50
 """Rows among which the headings are looked for: titles, days and names of reports stand above them."""
 
-_CHUNK: Final = 1024 * 1024
+_MAX_NAMED_COLUMNS: Final = 30
+_MAX_HEADING_CHARACTERS: Final = 40
 _DELIMITERS: Final = ",;\t|"
 _FEW: Final = 3
 """Filled cells that a note below a table has at most."""
@@ -55,14 +56,33 @@ class Table:
         """Cells of a row. One that has another number is damaged."""
         self._least = max(found.columns.values()) + 1
         self._head = row
+        self._blank_columns = {place for place, heading in enumerate(row.cells) if not heading.strip()}
+        """Columns without a heading in which no value has been seen."""
 
     def rows(self, offset: int = 0, line: int = 0) -> Iterator[Row]:
         """Yield the rows below the headings, or those from behind a row on."""
         raise NotImplementedError
 
-    def may_hold(self, sign: str) -> bool:
-        """Tell whether a sign of ASCII may stand anywhere in the table."""
-        raise NotImplementedError
+    def scan(self) -> Iterator[Row]:
+        """Yield every row, and note for ``list_warnings`` which columns without a heading hold values."""
+        blank = self._blank_columns
+        for row in self.rows():
+            if blank and len(row.cells) == self.width:
+                blank -= {place for place in blank if row.cells[place].strip()}
+            yield row
+
+    def list_warnings(self) -> list[tuple[LmsCode, str]]:
+        """After ``scan``, return the code and the text of each thing that the file's sender should check."""
+        ignored = sorted(set(range(self.width)) - set(self.columns.values()) - self._blank_columns)
+        return [(LmsCode.L301, f"these columns are ignored: {self._name_columns(ignored)}")] if ignored else []
+
+    def _name_columns(self, places: Sequence[int]) -> str:
+        names = []
+        for place in places[:_MAX_NAMED_COLUMNS]:
+            heading = self._head.cells[place].strip()[:_MAX_HEADING_CHARACTERS]
+            names.append(f"{letters(place + 1)} ({repr(heading) if heading else 'no heading'})")
+        more = len(places) - len(names)
+        return ", ".join(names) + (f" and {more} more" if more else "")
 
     def _mended(self, cells: list[str]) -> list[str] | None:
         """Return a row as it was before a spreadsheet saved it; None for one that is not of the table."""
@@ -94,10 +114,12 @@ class _Text(Table):
             elif (mended := self._mended(cells)) is not None:
                 yield row if mended is cells else Row(row.line, row.last_line, row.offset, mended)
 
-    def may_hold(self, sign: str) -> bool:
-        self._file.seek(0)
-        wanted = sign.encode()
-        return any(wanted in chunk for chunk in iter(partial(self._file.read, _CHUNK), b""))
+    def list_warnings(self) -> list[tuple[LmsCode, str]]:
+        code_page = detect_code_page(self._file) if self._form.encoding == "utf-8" else ""
+        if code_page in ("", WINDOWS):
+            return super().list_warnings()
+        text = f"the file is not UTF-8, and was read as Excel's {CODE_PAGE_NAMES[code_page]}"
+        return [*super().list_warnings(), (LmsCode.L302, text)]
 
 
 class _OfSheet(Table):
@@ -106,13 +128,16 @@ class _OfSheet(Table):
         self._sheet = sheet
 
     def rows(self, offset: int = 0, line: int = 0) -> Iterator[Row]:
-        for number, cells in self._sheet.rows(line if offset else self._head.last_line):
-            if (mended := self._mended(cells)) is not None:
-                yield Row(number, number, number, mended)
+        for row in self._sheet.rows(line if offset else self._head.last_line):
+            if (cells := self._mended(_pad(row.cells, self.width))) is not None:
+                for column, first_row, text in row.merged:
+                    if first_row > self.line:  # a heading that is merged downwards is no value
+                        cells[column] = text
+                yield Row(row.number, row.number, row.number, cells)
 
-    def may_hold(self, sign: str) -> bool:
-        del sign
-        return True
+
+def _pad(cells: list[str], width: int) -> list[str]:
+    return cells + [""] * (width - len(cells))
 
 
 def open_table(file: BinaryIO, headings: Headings, form: Form) -> Table:
@@ -142,7 +167,7 @@ def _in_workbook(file: BinaryIO, headings: Headings) -> Table:
     search = _Search(headings)
     hits = []
     for sheet in sheets_of(file):
-        rows = (Row(number, number, number, cells) for number, cells in sheet.rows())
+        rows = (Row(row.number, row.number, row.number, _pad(row.cells, sheet.width)) for row in sheet.rows())
         if hit := search.among(rows):
             hits.append(_OfSheet(sheet, *hit, headings))
     with_data = [table for table in hits if next(table.rows(), None)]

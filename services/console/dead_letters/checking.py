@@ -19,8 +19,9 @@ from shared.config import BridgeConfig
 from shared.esr.faults import RecordCode
 from shared.esr.profile import Profile, load_profile
 from shared.lms.files.subjects import SUBJECTS, Subject
-from shared.lms.files.wrong import LONGEST_TEXT, SPOILT
+from shared.lms.files.wrong import LONGEST_TEXT
 from shared.messaging.message import Message
+from shared.saved.spoilt import SPOILT
 
 _SUBJECTS = {subject.record: subject for subject in SUBJECTS.values()}
 _CODES: Mapping[str, Code] = {str(one): one for kind in (RecordCode, LmsCode, MessageCode) for one in kind}

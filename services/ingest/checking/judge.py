@@ -15,8 +15,9 @@ from shared import events
 from shared.config import FileCalendar
 from shared.db.unit import Unit, Work
 from shared.errors import StorageUnavailableError
-from shared.esr.faults import FileCode
+from shared.esr.faults import Fault, FileCode
 from shared.esr.profile import Profile
+from shared.transient import is_transient
 
 log = structlog.get_logger(__name__)
 
@@ -45,8 +46,8 @@ class Judge:
     async def run(self) -> int:
         """Check what was taken and rule on what waits; return how many things changed.
 
-        Raises StorageUnavailableError when a file's bytes cannot be read, or whatever else went wrong with one, after
-        everything else was done.
+        An outage of the archive (StorageUnavailableError) or the database is raised after everything else was done, and
+        the file waits. Any other error in a file's check quarantines that file.
         """
         checked, failed = await self._check()
         ruled, also_failed = await self._rule()
@@ -75,14 +76,24 @@ class Judge:
     async def _check_one(self, row: store.AnyRow) -> None:
         source = self._sources[row.vpd, row.origin]
         path = self._archived(row.vpd, row.sha256)
-        checked = await asyncio.to_thread(source.check, path, row.name, row.vpd)
+        try:
+            await self._store_result(row, await asyncio.to_thread(source.check, path, row.name, row.vpd))
+        except Exception as error:
+            if is_transient(error):
+                raise
+            log.exception("file check failed unexpectedly", vpd=row.vpd)
+            fault = Fault(FileCode.F021, 0, None, f"{FileCode.F021.meaning} ({type(error).__name__})")
+            await self._store_result(row, replace(source.identify(row.name), faults=(fault,)))
+
+    async def _store_result(self, row: store.AnyRow, checked: Checked) -> None:
         async with self._work.unit() as unit:
             await store.lock_trust(unit.connection, row.vpd)
             if await store.set_checked(unit.connection, row.vpd, row.name, row.sha256, checked):
                 if checked.faults:
                     _refuse(unit, row, checked)
                 elif checked.stream == FEED:
-                    await roster.note(unit.connection, row.vpd, row.sha256, source.people(path, row.name))
+                    people = self._sources[row.vpd, row.origin].people(self._archived(row.vpd, row.sha256), row.name)
+                    await roster.note(unit.connection, row.vpd, row.sha256, people)
 
     async def _rule(self) -> tuple[int, Exception | None]:
         changed = 0

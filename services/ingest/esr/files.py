@@ -28,6 +28,15 @@ class EsrFiles:
         except FileRefusedError:
             return name
 
+    def identify(self, name: str) -> Checked:
+        """Return the kind and the number that the name gives, if it follows the profile."""
+        try:
+            parsed = self._profile.parse_file_name(name)
+        except FileRefusedError:
+            return Checked("", "", "", 0, 0, 0)
+        kind = self._profile.kinds[parsed.kind]
+        return Checked(kind.counter, kind.code, kind.mode, parsed.number, parsed.seq, 0)
+
     def check(self, path: Path, name: str, vpd: str) -> Checked:
         """Check the structure of the whole file."""
         found = check_structure(path, self._profile, name=name, vpd=vpd, flow="esr_to_lms")

@@ -5,13 +5,15 @@ import hashlib
 import io
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from datetime import date
 from typing import Any, Final
 
 import msgspec
 
 from services.ingest.domain import BY_REQUEST
 from shared.codes import LmsCode
-from shared.lms.files import FIELDS, WITHDRAWN, Reading, own_profile
+from shared.lms.files import FIELDS, WITHDRAWN, LmsProfile, Reading, own_profile
+from shared.saved.days import MonthFirstDetector
 from shared.saved.text import MARKS, text_of
 
 MOST: Final = 5000
@@ -62,7 +64,7 @@ def file_name(receipt: str) -> str:
     return f"{BY_REQUEST}{receipt}.csv"
 
 
-def read_batch(vpd: str, body: bytes) -> Batch | list[BatchFault]:
+def read_batch(vpd: str, body: bytes, today: date | None = None) -> Batch | list[BatchFault]:
     """Read a request's body. Returns every fault when there is any; raises TooManyError.
 
     A completion that stands twice counts once. Other keys beside ``completions`` are the sender's own affair: a
@@ -71,8 +73,8 @@ def read_batch(vpd: str, body: bytes) -> Batch | list[BatchFault]:
     items = items_of(body, "completions")
     if items is None:
         return [BatchFault(None, "completions", LmsCode.L005, LmsCode.L005.meaning)]
-    reading = Reading(own_profile(), vpd)
-    faults: list[BatchFault] = []
+    reading = Reading(own_profile(), vpd, today)
+    faults = check_date_order(items, own_profile())
     seen: dict[str, tuple[int, dict[str, str]]] = {}
     for index, item in enumerate(items):
         fields, wrong = _read_item(reading, vpd, index, item)
@@ -82,6 +84,20 @@ def read_batch(vpd: str, body: bytes) -> Batch | list[BatchFault]:
             text = f"reference: {LmsCode.L106.meaning}; see number {first} too"
             faults.append(BatchFault(index, "reference", LmsCode.L106, text))
     return faults or Batch(len(seen), _as_completions([fields for _, fields in seen.values()]))
+
+
+def check_date_order(items: Sequence[object], profile: LmsProfile) -> list[BatchFault]:
+    """Return L009 for a batch whose dates have the month first, so that the sender corrects all of them."""
+    order = MonthFirstDetector[tuple[int, str]]()
+    headers = [field.header for field in profile.fields if field.name in profile.subject.times]
+    for index, item in enumerate(items):
+        for header in headers:
+            if isinstance(item, Mapping) and isinstance(value := item.get(header), str):
+                order.add(value, (index, header))
+    if order.place is None:
+        return []
+    index, header = order.place
+    return [BatchFault(index, header, LmsCode.L009, f"{header}: {LmsCode.L009.meaning}")]
 
 
 def _as_completions(items: Sequence[Mapping[str, str]]) -> bytes:

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Final
@@ -47,13 +48,15 @@ class LmsFiles:
         """Any name will do."""
         return name
 
+    def identify(self, name: str) -> Checked:
+        """The profile that the name chooses gives the kind of file."""
+        return Checked(STREAM, f"{self._profile_of(name).subject.record}s", "changes", 0, 0, 0)
+
     def check(self, path: Path, name: str, vpd: str) -> Checked:
         """Check that the file is text, has the profile's header, and that every row has its columns."""
         del vpd
-        profile = self._profile_of(name)
-        found = check_lms_file(path, profile)
-        kind = f"{profile.subject.record}s"
-        return Checked(STREAM, kind, "changes", 0, 0, found.data_records, found.faults)
+        found = check_lms_file(path, self._profile_of(name))
+        return replace(self.identify(name), records=found.data_records, faults=found.faults, warnings=found.warnings)
 
     def report(self, name: str) -> Report | None:
         """Return what report a file is. Its profile's name tells: a profile that is renamed tells everything anew."""

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Final
 
-from services.ingest.lms.batch import Batch, BatchFault, as_file, items_of
+from services.ingest.lms.batch import Batch, BatchFault, as_file, check_date_order, items_of
 from shared.codes import LmsCode
 from shared.lms.files import NonStaffReading, non_staff_profile
 
@@ -22,7 +22,7 @@ def read_people(body: bytes) -> Batch | list[BatchFault]:
     if items is None:
         text = "the request is not a JSON object with a list 'people' of 1 to 5000 people"
         return [BatchFault(None, "people", LmsCode.L005, text)]
-    reading, faults = NonStaffReading(non_staff_profile()), []
+    reading, faults = NonStaffReading(non_staff_profile()), check_date_order(items, non_staff_profile())
     seen: dict[str, tuple[int, dict[str, str]]] = {}
     for index, item in enumerate(items):
         fields, wrong = _read_item(reading, index, item)

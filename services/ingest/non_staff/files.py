@@ -1,6 +1,7 @@
 """A trust's lists of people who are not in ESR, as a source of records."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 from services.ingest.domain import TRUST
@@ -18,11 +19,16 @@ class NonStaffFiles:
         """Any name will do."""
         return name
 
+    def identify(self, name: str) -> Checked:
+        """All lists are of one kind."""
+        del name
+        return Checked(TRUST, "non_staff", "changes", 0, 0, 0)
+
     def check(self, path: Path, name: str, vpd: str) -> Checked:
         """Check that the file is text, has the profile's header, and that every row has its columns."""
-        del name, vpd
+        del vpd
         found = check_lms_file(path, non_staff_profile())
-        return Checked(TRUST, "non_staff", "changes", 0, 0, found.data_records, found.faults)
+        return replace(self.identify(name), records=found.data_records, faults=found.faults, warnings=found.warnings)
 
     def people(self, path: Path, name: str) -> Iterator[Mention]:
         """Such files bring none of ESR's people."""

@@ -8,15 +8,19 @@ from shared.codes import Code, LmsCode
 from shared.esr.faults import RecordCode
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.times import times_of
-from shared.lms.files.wrong import LONGEST_TEXT, SPOILT, Wrong
+from shared.lms.files.wrong import LONGEST_TEXT, Wrong
 from shared.saved.addresses import is_address
+from shared.saved.code_pages import is_garbled_name
+from shared.saved.spoilt import SPOILT
 from shared.saved.typed import plain
 
 KINDS: Final = frozenset({"volunteer", "student", "bank", "honorary", "other"})
 ACTIONS: Final = frozenset({"put", "remove"})
 
-NEEDED: Final = ("reference", "kind", "first_name", "last_name", "start")
+NEEDED: Final = ("reference", "kind", "last_name", "start")
 """Fields of someone who is put on the list; of one who is removed the reference will do."""
+
+_NAMES: Final = ("first_name", "middle_names", "last_name")
 
 _CENTURIES: Final = ("1900", "2100")
 """Years between which people are born and begin, as texts; what ends may end never."""
@@ -52,6 +56,9 @@ class NonStaffReading:
         wrong += self._days(fields)
         needed = NEEDED if fields["action"] == "put" else NEEDED[:1]
         wrong += [self._wrong(LmsCode.L101, name) for name in needed if name not in fields]
+        if fields["action"] == "put" and "first_name" not in fields:
+            wrong.append(self._wrong(RecordCode.R114, "first_name"))
+        wrong += [self._wrong(LmsCode.L303, name) for name in _NAMES if is_garbled_name(fields.get(name, ""))]
         return fields, wrong
 
     def _words(self, fields: dict[str, str]) -> list[Wrong]:

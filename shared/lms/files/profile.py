@@ -60,6 +60,7 @@ class Field:
     fixed: str = ""
     derived: bool = False
     needed: Needed = "column"
+    aliases: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,7 +90,7 @@ class LmsProfile:
     @property
     def headings(self) -> Headings:
         """The columns that its files have."""
-        columns = [Heading(one.header, one.needed != "nothing") for one in self.fields if one.header]
+        columns = [Heading(one.header, one.needed != "nothing", one.aliases) for one in self.fields if one.header]
         return Headings(tuple(columns), self.further_columns)
 
     @property
@@ -207,14 +208,15 @@ def _build(source: Section) -> LmsProfile:
 
 
 def _field(entry: Section, name: str) -> Field:
-    entry.only(("header", "needed", "fixed", "derived"))
+    entry.only(("header", "aliases", "needed", "fixed", "derived"))
     if sum(key in entry for key in ("header", "fixed", "derived")) != 1:
         raise ConfigurationError(f"{entry.place} must have one of header, fixed and derived.")
     if "header" in entry:
         needed = cast("Needed", entry.one_of("needed", get_args(Needed), "column"))
-        return Field(name, header=entry.text("header"), needed=needed)
-    if "needed" in entry:
-        raise ConfigurationError(f"{entry.place}: needed is said of a column, and there is none.")
+        return Field(name, header=entry.text("header"), needed=needed, aliases=entry.texts("aliases", ()))
+    for key in ("needed", "aliases"):
+        if key in entry:
+            raise ConfigurationError(f"{entry.place}: {key} is said of a column, and there is none.")
     if "fixed" in entry:
         return Field(name, fixed=entry.text("fixed"), needed="nothing")
     if name != "reference" or not entry.flag("derived", default=False):
@@ -227,7 +229,7 @@ def _check_fields(columns: Section, fields: tuple[Field, ...], subject: Subject)
         said = next((field for field in fields if field.name == name), None)
         if said is None or (said.header and said.needed != "value"):
             raise ConfigurationError(f"{columns.place}: {name} is needed in every row; give it with 'needed: value'.")
-    headers = [field.header for field in fields if field.header]
+    headers = [header for field in fields if field.header for header in (field.header, *field.aliases)]
     twice = [header for header in headers if headers.count(header) > 1]
     if twice:
         raise ConfigurationError(f"{columns.place}: {twice[0]} is the header of more than one field.")

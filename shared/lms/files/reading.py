@@ -1,11 +1,12 @@
 """From rows to completions under our own names, with what is wrong with each."""
 
 from collections.abc import Iterator
+from datetime import date
 from pathlib import Path
 
 import msgspec
 
-from shared.codes import LmsCode
+from shared.codes import LmsCode, MessageCode
 from shared.esr.faults import Fault
 from shared.lms.files.certifications import CertificationReading, StandingReading
 from shared.lms.files.non_staff import NonStaffReading
@@ -34,24 +35,31 @@ class Completion(msgspec.Struct, frozen=True):
     ignored: bool = False
 
 
-def reading_of(profile: LmsProfile, vpd: str) -> "Reading | NonStaffReading":
+def reading_of(profile: LmsProfile, vpd: str, today: date | None = None) -> "Reading | NonStaffReading":
     """Return how the values of a profile are understood, by what its files tell of."""
     if profile.subject == SUBJECTS["certifications"]:
-        return CertificationReading(profile, vpd)
+        return CertificationReading(profile, vpd, today)
     if profile.subject == SUBJECTS["standings"]:
-        return StandingReading(profile, vpd)
-    return Reading(profile, vpd) if profile.subject == SUBJECTS["completions"] else NonStaffReading(profile)
+        return StandingReading(profile, vpd, today)
+    return Reading(profile, vpd, today) if profile.subject == SUBJECTS["completions"] else NonStaffReading(profile)
 
 
 def read_completions(
-    path: Path, profile: LmsProfile, vpd: str = "", *, offset: int = 0, line: int = 0, position: int = 0
+    path: Path,
+    profile: LmsProfile,
+    vpd: str = "",
+    *,
+    offset: int = 0,
+    line: int = 0,
+    position: int = 0,
+    today: date | None = None,
 ) -> Iterator[Completion]:
     """Yield the rows of a file whose structure is sound, from the place behind an earlier one on.
 
     ``position`` counts completions from 1. Raises UnreadableFileError when the structure is not sound after all;
     OSError goes through.
     """
-    reading = reading_of(profile, vpd)
+    reading = reading_of(profile, vpd, today)
     with path.open("rb") as file:
         table = open_table(file, profile.headings, profile)
         picks = [(field.name, table.columns[field.header]) for field in profile.fields if field.header in table.columns]
@@ -68,7 +76,13 @@ def _completion(
     without = profile.ignore_rows_without
     if without and not values.get(without, "").strip():
         return Completion(row.line, row.last_line, row.offset, position, {}, (), ignored=True)
-    fields, wrong = reading.take(values)
+    try:
+        fields, wrong = reading.take(values)
+    except Exception as error:  # noqa: BLE001 - earlier rows are on their way, so only this one may fail
+        text = f"{MessageCode.UNEXPECTED.meaning} ({type(error).__name__})"
+        fault = Fault(MessageCode.UNEXPECTED, row.line, None, text)
+        written = {name: value for name, value in values.items() if value}
+        return Completion(row.line, row.last_line, row.offset, position, written, (fault,))
     faults = tuple([Fault(one.code, row.line, one.field, one.text) for one in wrong]) if wrong else ()
     ignored = "status" not in fields and not faults and profile.subject.record == "certification"
     return Completion(row.line, row.last_line, row.offset, position, fields, faults, ignored=ignored)

@@ -4,15 +4,17 @@ import hashlib
 from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from datetime import datetime
 from pathlib import Path
 from typing import Final, Literal
 
+from shared.clock import LONDON
 from shared.codes import LmsCode
 from shared.esr.faults import Fault, FaultList
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.reading import read_completions
-from shared.saved.days import order_of
-from shared.saved.rows import Row, UnreadableFileError
+from shared.saved.days import MonthFirstDetector
+from shared.saved.rows import UnreadableFileError
 from shared.saved.tables import Table, open_table
 
 MAX_LISTED: Final = 1_000
@@ -30,6 +32,8 @@ class LmsStructure:
     fault_counts: Mapping[str, int]
     sha256: str = ""
     record_type: str = "completion"
+    warnings: tuple[Fault, ...] = ()
+    """About the file as a whole; they do not keep it back."""
 
     @property
     def records_by_type(self) -> Mapping[str, int]:
@@ -56,43 +60,30 @@ def check_lms_file(path: Path, profile: LmsProfile, *, max_faults: int = 100) ->
     Bad content is never an exception; OSError goes through. The checksum is left out.
     """
     faults, records = FaultList(max_faults), 0
+    warnings: tuple[Fault, ...] = ()
     try:
         with path.open("rb") as file:
             table = open_table(file, profile.headings, profile)
-            order, width = _Order(profile, table), table.width
-            for row in table.rows():
+            order, width = MonthFirstDetector[tuple[int, str]](), table.width
+            dates = [] if profile.month_first else _find_date_columns(profile, table)
+            for row in table.scan():
                 records += 1
                 if len(row.cells) != width:
                     faults.add(Fault(LmsCode.L003, row.line, None, LmsCode.L003.meaning))
-                elif order.asked:
-                    order.look(row)
-            if order.odd:
-                faults.add(order.odd)
+                elif not order.day_first:
+                    for name, place in dates:
+                        order.add(row.cells[place], (row.line, name))
+            if order.place:
+                faults.add(Fault(LmsCode.L009, *order.place, LmsCode.L009.meaning))
+            warnings = tuple(Fault(code, table.line, None, text) for code, text in table.list_warnings())
     except UnreadableFileError as error:
         faults.add(Fault(error.file_code, error.line, None, error.sentence))
-    return LmsStructure(records, tuple(faults.listed), dict(faults.counts))
+    return LmsStructure(records, tuple(faults.listed), dict(faults.counts), warnings=warnings)
 
 
-class _Order:
-    """Finds out whether a file writes the month first: then its other dates would be read as other days."""
-
-    def __init__(self, profile: LmsProfile, table: Table) -> None:
-        times = [one for one in profile.fields if one.name in profile.subject.times and one.header in table.columns]
-        self._places = [(one.name, table.columns[one.header]) for one in times]
-        self.asked = bool(times) and not profile.month_first and table.may_hold("/")
-        """Whether it is worth looking at the rows."""
-        self.odd: Fault | None = None
-        """The first date that has the month first, when none has the day there."""
-
-    def look(self, row: Row) -> None:
-        """Look at a row's dates."""
-        for name, place in self._places:
-            order = order_of(row.cells[place])
-            if order == "day":
-                self.asked, self.odd = False, None  # a month above twelve is a slip then, and a fault of its row
-                return
-            if order == "month" and self.odd is None:
-                self.odd = Fault(LmsCode.L009, row.line, name, LmsCode.L009.meaning)
+def _find_date_columns(profile: LmsProfile, table: Table) -> list[tuple[str, int]]:
+    dates = [field for field in profile.fields if field.name in profile.subject.times]
+    return [(field.name, table.columns[field.header]) for field in dates if field.header in table.columns]
 
 
 def validate_lms_file(
@@ -109,8 +100,11 @@ def validate_lms_file(
     record = profile.subject.record
     structure = LmsStructure(found.data_records, found.faults, found.fault_counts, sha256, record)
     faults, verdicts = FaultList(MAX_LISTED), Counter[str]()
+    for warning in found.warnings:
+        faults.add(warning)
+    today = datetime.now(LONDON).date()
     try:
-        for row in read_completions(path, profile, vpd or "") if not found.faults else ():
+        for row in read_completions(path, profile, vpd or "", today=today) if not found.faults else ():
             for fault in row.faults:
                 faults.add(fault)
             faulty = row.faults and not all(fault.warning for fault in row.faults)

@@ -2,14 +2,17 @@
 
 import hashlib
 from collections.abc import Iterator, Mapping
+from datetime import date
 from typing import Final
 
 from shared.codes import Code, LmsCode
 from shared.esr.faults import RecordCode
+from shared.lms.files.plausible import find_impossible_date
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.subjects import MANDATORY, WITHDRAWN
 from shared.lms.files.times import times_of
-from shared.lms.files.wrong import LONGEST_TEXT, SPOILT, Wrong
+from shared.lms.files.wrong import LONGEST_TEXT, Wrong
+from shared.saved.spoilt import SPOILT
 from shared.saved.typed import plain
 
 _TAKEN_BACK: Final = {"yes": "yes", "true": "yes", "1": "yes", "no": "", "false": "", "0": ""}
@@ -19,9 +22,13 @@ _DERIVED_FROM: Final = ("user_idnumber", "certification_idnumber", "completed_at
 
 
 class Reading:
-    """How the values of one profile, for one trust, are understood. ``vpd`` empty: of any trust."""
+    """How the values of one profile, for one trust, are understood. ``vpd`` empty: of any trust.
 
-    def __init__(self, profile: LmsProfile, vpd: str) -> None:
+    Without ``today``, completions in the future pass; ``competency`` checks those again when it stores them.
+    """
+
+    def __init__(self, profile: LmsProfile, vpd: str, today: date | None = None) -> None:
+        self._today = today
         self._profile = profile
         self._vpd = vpd
         self._fixed = {field.name: field.fixed for field in profile.fields if field.fixed}
@@ -42,7 +49,7 @@ class Reading:
         fields: dict[str, str] = {}
         wrong: list[Wrong] = []
         row = "".join(values.values())
-        closely = len(row) > LONGEST_TEXT or "\0" in row or "#" in row or "E+" in row
+        closely = len(row) > LONGEST_TEXT or "\0" in row or "#" in row or "E+" in row or "Err:" in row
         for name, value in values.items():
             if text := value.strip():
                 fields[name] = text
@@ -60,7 +67,15 @@ class Reading:
                     wrong.append(self._wrong(LmsCode.L103, name))
         if WITHDRAWN in fields:
             self._tell_withdrawn(fields, wrong)
+        if not wrong and "completed_at" in fields and WITHDRAWN not in fields:  # a wrong date can be taken back
+            wrong += self._check_dates(fields)
         return fields, wrong
+
+    def _check_dates(self, fields: Mapping[str, str]) -> list[Wrong]:
+        completed = date.fromisoformat(fields["completed_at"][:10])
+        expires = date.fromisoformat(fields["expires_on"]) if "expires_on" in fields else None
+        impossible = find_impossible_date(completed, expires, self._today)
+        return [self._wrong(LmsCode.L110, *impossible)] if impossible else []
 
     def _odd(self, name: str, text: str) -> Iterator[Wrong]:
         """Yield what is wrong with a text whatever it stands for."""
@@ -92,10 +107,10 @@ class Reading:
         if not person_id or (vpd != self._vpd if self._vpd else not vpd):
             wrong.append(self._wrong(LmsCode.L102, "user_idnumber"))
 
-    def _wrong(self, code: Code, name: str) -> Wrong:
+    def _wrong(self, code: Code, name: str, detail: str = "") -> Wrong:
         header = self._headers.get(name, "")
         shown = f"{name} (column '{header}')" if header not in ("", name) else name
-        return Wrong(code, name, f"{shown}: {code.meaning}")
+        return Wrong(code, name, f"{shown}: {code.meaning}" + (f": it {detail}" if detail else ""))
 
 
 def derived_reference(fields: Mapping[str, str]) -> str:

@@ -1,18 +1,13 @@
 """What can be said against a row."""
 
-import re
 from dataclasses import dataclass
 from typing import Final
 
 from shared.codes import Code
-from shared.esr.faults import RecordCode
+from shared.esr.faults import is_warning
 
 LONGEST_TEXT: Final = 255
 """Characters of any field: more than any LMS gives an id number."""
-
-
-SPOILT: Final = re.compile(r"[0-9](?:[.,][0-9]+)?E\+[0-9]+|#(?:N/A|REF!|VALUE!|NAME\?|DIV/0!|NUM!|NULL!|SPILL!)|##+")
-"""What a spreadsheet leaves of a long number, of a formula that fails, and of a column that is too narrow."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,4 +21,4 @@ class Wrong:
     @property
     def warning(self) -> bool:
         """Whether the row is taken all the same."""
-        return isinstance(self.code, RecordCode) and self.code.warning
+        return is_warning(self.code)

@@ -1,4 +1,4 @@
-# Completions in this project's own form: a header row with these columns, in any order; the last one may be missing.
+# Completions in this project's own form: a header row with these columns, in any order; the last four may be missing.
 # What the HTTP door takes is kept in this form too, so this profile must never change its meaning.
 lms_profile: esrbridge-completions
 profile_version: "1"
@@ -21,7 +21,7 @@ columns:
   user_idnumber: {header: user_idnumber, needed: value}
   certification_idnumber: {header: certification_idnumber, needed: value}
   completed_at: {header: completed_at, needed: value}
-  expires_on: {header: expires_on, needed: column}
-  course_idnumber: {header: course_idnumber, needed: column}
-  method: {header: method, needed: column}
+  expires_on: {header: expires_on, needed: nothing, aliases: [Expires, Expiry, Expiry date, Valid until]}
+  course_idnumber: {header: course_idnumber, needed: nothing}
+  method: {header: method, needed: nothing}
   withdrawn: {header: withdrawn, needed: nothing}

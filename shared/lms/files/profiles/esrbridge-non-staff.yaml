@@ -19,12 +19,12 @@ columns:
   reference: {header: reference, needed: value}
   action: {header: action, needed: nothing}             # put (also when blank) or remove
   kind: {header: kind, needed: column}                  # volunteer, student, bank, honorary or other
-  first_name: {header: first_name, needed: column}
-  middle_names: {header: middle_names, needed: nothing}
-  last_name: {header: last_name, needed: column}
-  email: {header: email, needed: nothing}
-  date_of_birth: {header: birth_date, needed: nothing}
-  start: {header: start, needed: column}
-  end: {header: end, needed: nothing}
+  first_name: {header: first_name, needed: column, aliases: [Forename, Given name]}
+  middle_names: {header: middle_names, needed: nothing, aliases: [Middle name]}
+  last_name: {header: last_name, needed: column, aliases: [Surname, Family name]}
+  email: {header: email, needed: nothing, aliases: [Email address]}
+  date_of_birth: {header: birth_date, needed: nothing, aliases: [Date of birth, DOB]}
+  start: {header: start, needed: column, aliases: [Start date, First day]}
+  end: {header: end, needed: nothing, aliases: [End date, Last day, Leaving date, Finish date, Termination date]}
   organisation_id: {header: organisation_id, needed: nothing}
   position_name: {header: position_name, needed: nothing}

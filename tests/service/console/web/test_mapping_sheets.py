@@ -129,3 +129,37 @@ def test_what_goes_out_comes_back_as_it_was(rows: list[Row]) -> None:
     held = from_json({"for_esr": ["3100900"]}).model_copy(update={"mappings": tuple(rows)})
     written = lines([HEADINGS, *rows_of(held, NAMES)])
     assert read(written.encode(), held, NAMES) == held
+
+
+def read_last_days(*rows: str, heading: str = "Last day") -> list[date | None]:
+    content = "\n".join([f"Competence ID,Certification in the LMS,{heading}", *rows]).encode()
+    return [row.until for row in read(content, MappingSet(), NAMES).mappings]
+
+
+@pytest.mark.parametrize("written", ["31/03/26", "31-Mar-26", "31 March 2026", "46112", "2026-03-31 00:00:00"])
+def test_days_are_read_as_in_every_other_table(written: str) -> None:
+    assert read_last_days(f"100,FIRE,{written}") == [date(2026, 3, 31)]
+
+
+def test_the_last_day_is_read_under_its_usual_headings() -> None:
+    assert read_last_days("100,FIRE,31/03/2026", heading="End date") == [date(2026, 3, 31)]
+
+
+@pytest.mark.parametrize(
+    ("rows", "message"),
+    [
+        (["100,FIRE,03-02-2026", "200,A,03-25-2026"], "row 3, Last day: dates have the month before the day"),
+        (["100,#N/A,"], "row 2, Certification in the LMS: a spreadsheet has spoilt the value"),
+        (["1.2E+07,FIRE,"], "row 2, Competence ID: a spreadsheet has spoilt the value"),
+        (["100,Fire, level 1,31/03/2026"], "row 2: a row has the wrong number of columns"),
+    ],
+)
+def test_what_would_be_misread_is_refused(rows: list[str], message: str) -> None:
+    with pytest.raises(SheetError, match=message):
+        read_last_days(*rows)
+
+
+async def test_the_draft_names_the_columns_that_were_ignored(site: Web) -> None:
+    answer = await put(site, b"Competence ID,Certification in the LMS,Review\n3100003,SGA2,31/03/2026\n")
+    assert answer.status_code == 303
+    assert "by sheet (these columns are ignored: C ('Review'))" in str(site.posted).replace("\\", "")

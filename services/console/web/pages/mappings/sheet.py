@@ -1,17 +1,21 @@
 """Mappings as rows of a spreadsheet, and such rows as mappings again. No I/O here."""
 
 import io
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from pydantic import ValidationError
 
+from services.console.web.days import SAY_DAY, typed_day
 from services.console.web.pages.mappings.naming import Names, choices, words_for
 from services.console.web.sheets import DANGEROUS
+from shared.codes import LmsCode
 from shared.config.mappings import MappingSet, Row
+from shared.saved.days import MonthFirstDetector
 from shared.saved.headings import Heading, Headings
 from shared.saved.rows import UnreadableFileError
-from shared.saved.tables import Written, open_table
+from shared.saved.spoilt import SPOILT
+from shared.saved.tables import Table, Written, open_table
 
 Json = dict[str, Any]
 
@@ -26,7 +30,9 @@ _FIELDS: Final = {
     "competence_id": ID, "competence": COMPETENCE, "certification": CERTIFICATION, "direction": DIRECTION,
     "from": FIRST, "until": LAST, "expiry": EXPIRY, "period": PERIOD,
 }  # fmt: skip
-_SOUGHT: Final = Headings(tuple(Heading(one, needed=one == CERTIFICATION) for one in HEADINGS))
+_ALIASES: Final = {FIRST: ("From", "Start", "Start date"), LAST: ("Until", "End", "End date")}
+_SOUGHT: Final = Headings(tuple(Heading(name, name == CERTIFICATION, _ALIASES.get(name, ())) for name in HEADINGS))
+_DAYS: Final = ("from", "until")
 
 
 class SheetError(ValueError):
@@ -68,6 +74,11 @@ def read(content: bytes, held: MappingSet, names: Names) -> MappingSet:
 
     What no column tells stays as it was: a mapping's own rules, and whatever is not a mapping. Raises SheetError.
     """
+    return read_with_warnings(content, held, names)[0]
+
+
+def read_with_warnings(content: bytes, held: MappingSet, names: Names) -> tuple[MappingSet, list[str]]:
+    """As ``read``, with warnings about the file, such as the columns that were ignored."""
     cells = {_plain(words): idnumber for idnumber, words in _certifications(names)}
     rows: list[Row] = []
     faults: list[str] = []
@@ -75,12 +86,9 @@ def read(content: bytes, held: MappingSet, names: Names) -> MappingSet:
         table = open_table(io.BytesIO(content), _SOUGHT, Written())
         if not {ID, COMPETENCE} & table.columns.keys():
             raise SheetError(f"the headings lack '{COMPETENCE}'")
-        for line in table.rows():
-            said = {name: _cell(line.cells, table.columns.get(heading)) for name, heading in _FIELDS.items()}
-            if not said["certification"]:
-                continue
+        for number, said in _read_values(table, faults):
             said["certification"] = cells.get(_plain(said["certification"]), said["certification"])
-            row = _row(said, line.line, faults)
+            row = _row(said, number, faults)
             if row is not None:
                 rows.append(_as_before(row, held))
     except UnreadableFileError as error:
@@ -88,7 +96,29 @@ def read(content: bytes, held: MappingSet, names: Names) -> MappingSet:
     if faults:
         more = f"; and {len(faults) - MOST_FAULTS} more" if len(faults) > MOST_FAULTS else ""
         raise SheetError("; ".join(faults[:MOST_FAULTS]) + more)
-    return held.model_copy(update={"mappings": tuple(rows)})
+    return held.model_copy(update={"mappings": tuple(rows)}), [text for _, text in table.list_warnings()]
+
+
+def _read_values(table: Table, faults: list[str]) -> Iterator[tuple[int, dict[str, str]]]:
+    """Yield the number and the values of each row that names a certification, with days in ISO form."""
+    order = MonthFirstDetector[str]()
+    for line in table.scan():
+        values = {name: _cell(line.cells, table.columns.get(heading)) for name, heading in _FIELDS.items()}
+        if not values["certification"]:
+            continue
+        for name in _DAYS:
+            order.add(values[name], f"row {line.line}, {_FIELDS[name]}")
+        days = {name: typed_day(values[name]) for name in _DAYS if values[name]}
+        if len(line.cells) > table.width:
+            faults.append(f"row {line.line}: a row has the wrong number of columns; quote values that hold a comma")
+        elif spoilt := [name for name, value in values.items() if SPOILT.fullmatch(value)]:
+            faults.append(f"row {line.line}, {_FIELDS[spoilt[0]]}: {LmsCode.L109.meaning}")
+        elif unreadable := [name for name, day in days.items() if day is None]:
+            faults.append(f"row {line.line}, {_FIELDS[unreadable[0]]}: {SAY_DAY.lower()}")
+        else:
+            yield line.line, values | {name: str(day) for name, day in days.items()}
+    if order.place:
+        raise SheetError(f"{order.place}: {LmsCode.L009.meaning}; write every day as 31/03/2026")
 
 
 def _row(said: dict[str, str], number: int, faults: list[str]) -> Row | None:
@@ -103,8 +133,7 @@ def _row(said: dict[str, str], number: int, faults: list[str]) -> Row | None:
     except ValidationError as error:
         first = error.errors()[0]
         column = _FIELDS.get(str(first["loc"][0]), "") if first["loc"] else ""
-        told = {FIRST: "write the day as 31/03/2026", LAST: "write the day as 31/03/2026",
-                PERIOD: "write it as 2 years, 18 months, 6 weeks or 90 days"}.get(column)  # fmt: skip
+        told = "write it as 2 years, 18 months, 6 weeks or 90 days" if column == PERIOD else ""
         told = told or str(first["msg"]).removeprefix("Value error, ")
         faults.append(f"row {number}{f', {column}' if column else ''}: {told}")
         return None

@@ -1,12 +1,12 @@
 """Mappings in a spreadsheet: taken away with the proposal for the rest, and put in again."""
 
 import asyncio
-from typing import Any
+from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web import uploads
-from services.console.web.doing import SAY_WHY, ask, told, why_of
+from services.console.web.doing import LONGEST_WHY, SAY_WHY, ask, told, why_of
 from services.console.web.pages.mappings import sheet
 from services.console.web.pages.mappings.draft import CHANGED, current, keep
 from services.console.web.pages.mappings.lines import seal
@@ -15,6 +15,8 @@ from services.console.web.reads import RefusedError
 from services.console.web.sheets import Form, Table, table_file
 from services.console.web.site import Visit
 from shared.config.mappings import as_json, from_json
+
+MAX_NOTE_CHARACTERS: Final = 500
 
 
 async def show(visit: Visit) -> Response:
@@ -46,7 +48,7 @@ async def download(visit: Visit) -> Response:
 
 
 async def take(visit: Visit) -> Response:
-    """Make a spreadsheet the draft, and go on to whom it would change."""
+    """Make a spreadsheet the draft, and go on to whom it would change; or to the draft, to show warnings."""
     _, file = uploads.file_of(*visit.sent, "file")
     content, _ = await current(visit)
     if not file.strip():
@@ -56,10 +58,11 @@ async def take(visit: Visit) -> Response:
     if seal(content) != told(visit, "seen"):
         return await _page(visit, 409, ("why", CHANGED))
     try:
-        said = await asyncio.to_thread(sheet.read, file, from_json(content), await names(visit))
-        await keep(visit, as_json(said), why_of(visit))
+        said, warnings = await asyncio.to_thread(sheet.read_with_warnings, file, from_json(content), await names(visit))
+        note = f" ({'; '.join(warnings)[:MAX_NOTE_CHARACTERS]})" if warnings else ""
+        await keep(visit, as_json(said), why_of(visit)[: LONGEST_WHY - len(note)] + note)
     except sheet.SheetError as error:
         return await _page(visit, 422, ("file", f"Nothing is changed: {error}"))
     except RefusedError as error:
         return await _page(visit, 409, ("file", error.sentence))
-    return RedirectResponse(visit.path("mappings", "preview"), 303)
+    return RedirectResponse(visit.path("mappings", "draft" if warnings else "preview"), 303)

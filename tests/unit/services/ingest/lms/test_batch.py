@@ -1,6 +1,7 @@
 """A batch of completions by HTTP: what is taken, what is refused, and the file that a batch becomes."""
 
 import json
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
@@ -182,7 +183,7 @@ VALUES = (st.text(max_size=12) | st.text(st.sampled_from('a,";\r\n\t \x1c\x85\uf
         st.fixed_dictionaries(
             {
                 "certification_idnumber": VALUES,
-                "completed_at": st.datetimes().map(lambda moment: moment.isoformat()),
+                "completed_at": st.datetimes(datetime(1979, 1, 1), datetime(2100, 1, 1)).map(datetime.isoformat),  # noqa: DTZ001
                 "user_idnumber": VALUES.map(lambda text: f"999-{text}"),
             },
             optional={"course_idnumber": VALUES, "method": VALUES, "expires_on": st.dates().map(str)},
@@ -203,7 +204,7 @@ def test_what_is_taken_is_read_back_equal(
             {name: text for name in FIELDS if (text := item.get(name, "").strip())} for item in items
         ]
     else:
-        assert {fault.code for fault in batch} <= {"L101", "L102", "R106"}
+        assert {fault.code for fault in batch} <= {"L101", "L102", "L110", "R106"}
 
 
 JSON = st.recursive(

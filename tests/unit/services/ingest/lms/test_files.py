@@ -65,7 +65,7 @@ def test_a_file_that_says_nothing_is_l006(tmp_path: Path, rows: list[str]) -> No
 
 @pytest.mark.parametrize(
     "header",
-    [ROW, HEADER.replace(",method", ""), f"{HEADER},Withdrawn on", HEADER.replace("method", "reference")],
+    [ROW, HEADER.replace(",completed_at", ""), f"{HEADER},Withdrawn on", HEADER.replace("method", "reference")],
 )
 def test_another_header_is_l002(tmp_path: Path, header: str) -> None:
     assert codes(check(tmp_path, header, ROW)) == [("L002", 1)]

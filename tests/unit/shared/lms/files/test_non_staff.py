@@ -54,7 +54,7 @@ def test_a_row_takes_someone_off_the_list_by_reference_alone(tmp_path: Path) -> 
 @pytest.mark.parametrize(
     ("row", "faults"),
     [
-        ("V1,volunteer,,Specimen,2026-01-01,,,", [("L101", "first_name")]),
+        ("V1,volunteer,Orla,,2026-01-01,,,", [("L101", "last_name")]),
         ("V1,,Orla,Specimen,,,,", [("L101", "kind"), ("L101", "start")]),
         (",volunteer,Orla,Specimen,2026-01-01,,,", [("L101", "reference")]),
         ("V1,ghost,Orla,Specimen,2026-01-01,,,", [("R104", "kind")]),

@@ -133,11 +133,11 @@ def test_a_time_of_another_zone_is_told_with_its_offset() -> None:
     assert take(paris, completed_at="2026-03-04T00:30:00Z")[0]["completed_at"] == "2026-03-04T00:30:00Z"
 
 
-@given(moment=st.datetimes(min_value=datetime(1900, 1, 1), max_value=datetime(2200, 1, 1)))  # noqa: DTZ001
+@given(moment=st.datetimes(min_value=datetime(1980, 1, 2), max_value=datetime(2200, 1, 1)))  # noqa: DTZ001
 def test_a_time_of_any_zone_stays_the_same_moment(moment: datetime) -> None:
     moment = moment.replace(fold=0)  # of an hour that comes twice in autumn, a text can only mean the first
     new_york = ZoneInfo("America/New_York")
-    fields, wrong = take(replace(OURS, zone=new_york), completed_at=moment.isoformat())
+    fields, wrong = take(replace(OURS, zone=new_york), completed_at=moment.isoformat(), expires_on="")
     assert wrong == []
     told = datetime.fromisoformat(fields["completed_at"])
     assert told.astimezone(UTC) == moment.replace(tzinfo=new_york).astimezone(UTC)

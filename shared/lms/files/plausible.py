@@ -1,0 +1,26 @@
+"""Dates of a completion that are well formed and cannot be right."""
+
+from datetime import date, timedelta
+from typing import Final
+
+FIRST_PLAUSIBLE_DAY: Final = date(1980, 1, 1)
+"""Earlier dates are what systems write for "none" (1970, 1900), or a date of birth in the wrong column."""
+
+CLOCK_TOLERANCE: Final = timedelta(days=1)
+"""A sender's clock or time zone may be ahead of ours."""
+
+
+def is_in_future(day: date, today: date) -> bool:
+    """Whether nothing can have been achieved on ``day`` yet."""
+    return day - today > CLOCK_TOLERANCE
+
+
+def find_impossible_date(completed: date, expires: date | None, today: date | None) -> tuple[str, str] | None:
+    """Return the field whose date cannot be right, and why. Without ``today``, future dates pass."""
+    if completed < FIRST_PLAUSIBLE_DAY:
+        return "completed_at", f"is before {FIRST_PLAUSIBLE_DAY.year}"
+    if today is not None and is_in_future(completed, today):
+        return "completed_at", "is in the future"
+    if expires is not None and expires < completed:
+        return "expires_on", "is before the completion"
+    return None

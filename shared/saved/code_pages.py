@@ -1,0 +1,56 @@
+"""The code page of a text that is not Unicode. Excel saves CSV in three, and the file does not say in which.
+
+Every byte means something in each of them, so the choice is the one that gives the fewest implausible words.
+Statistical detectors need more text than the few accented names of a staff list.
+"""
+
+import re
+from typing import Final
+
+WINDOWS: Final = "windows-1252"
+CODE_PAGE_NAMES: Final = {WINDOWS: "CSV (Comma delimited)", "cp850": "CSV (MS-DOS)", "mac_roman": "CSV (Macintosh)"}
+"""What Excel calls each."""
+
+_UPPER: Final = "\u00c0-\u00d6\u00d8-\u00de\u0152\u0160\u017d\u0178"
+_LOWER: Final = "\u00df-\u00f6\u00f8-\u00ff\u0153\u0161\u017e"
+_LETTER: Final = f"A-Za-z{_UPPER}{_LOWER}"
+_PUNCTUATION: Final = (
+    "\u00a0\u00a3\u00a9\u00ab\u00ae\u00b0\u00b4\u00b7\u00bb\u2013\u2014\u2018\u2019\u201c\u201d\u2022\u2026\u20ac\u2122"
+)
+_SYMBOL: Final = f"[^\\x00-\\x7f{_LETTER}{_PUNCTUATION}]"
+_IMPLAUSIBLE: Final = re.compile(
+    "|".join(
+        (
+            "[\ufffd\u2500-\u25ff]",  # undefined, or for drawing boxes
+            f"(?<=[{_LETTER}]){_SYMBOL}|{_SYMBOL}(?=[{_LETTER}])",
+            f"(?<=[{_LETTER}])[\u2018\u201c\u00a3\u20ac\u2022]",  # these stand before a word
+            f"[\u201d\u2122\u00ae\u2026](?=[a-z{_LOWER}])",  # and these after one
+            f"\u00fc(?![{_LETTER}])",  # hardly a word ends so, and a stray byte 0x81 would pass as MS-DOS
+            f"(?<=[a-z{_LOWER}])[{_UPPER}]|[{_LOWER}](?=[A-Z])|(?<=[{_LETTER}])[{_UPPER}](?=[A-Z]?[a-z])",
+            f"(?<![{_LETTER}])(?![\u00e0\u00e8\u00e9\u00d3\u00f3])[{_UPPER}{_LOWER}](?![{_LETTER}])",  # a letter alone
+        )
+    )
+)
+_MAX_ODD_SHARE: Final = 0.25
+_MAC_SMALL_LETTERS: Final = re.compile(rb"[\x87-\x9f]")
+_GARBLED_NAME: Final = re.compile(
+    r"[\u00a1-\u00b3\u00b5\u00b6\u00b8-\u00bf\u00d7\u00f7\u0192\u201a\u201e-\u2030\u2122\ufffd]|\w\?|\?\w"
+)
+
+
+def choose_code_page(sample: bytes) -> str:
+    """Return the codec that reads these lines best. Windows-1252 wins a tie, unless the lines end as on a Mac."""
+    candidates = list(CODE_PAGE_NAMES)
+    if b"\r\n" not in sample:
+        candidates = [WINDOWS, "mac_roman", "cp850"]
+    if b"\r" in sample and b"\n" not in sample and _MAC_SMALL_LETTERS.search(sample):
+        candidates = ["mac_roman", WINDOWS, "cp850"]
+    oddities = {codec: len(_IMPLAUSIBLE.findall(sample.decode(codec, "replace"))) for codec in candidates}
+    best = min(candidates, key=oddities.__getitem__)
+    # The other two decode any bytes, so a damaged file must not pass as one of them.
+    return best if oddities[best] <= _MAX_ODD_SHARE * sum(byte > 0x7F for byte in sample) else WINDOWS
+
+
+def is_garbled_name(name: str) -> bool:
+    """Whether a name holds a symbol or a question mark, as when a program has used the wrong encoding for it."""
+    return _GARBLED_NAME.search(name) is not None

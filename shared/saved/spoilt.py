@@ -1,0 +1,13 @@
+"""What a spreadsheet leaves in a cell in place of its value."""
+
+import re
+from typing import Final
+
+SPOILT: Final = re.compile(r"[0-9](?:[.,][0-9]+)?E\+[0-9]+|#(?:N/A|GETTING_DATA|[A-Z][A-Z0-9/]+[!?])|Err:5[0-9]{2}|##+")
+"""A long number cut short, a formula's error (``Err:502`` in LibreOffice), or a column that is too narrow."""
+
+NO_RESULT: Final = "#VALUE!"
+"""Stands for a formula that was saved without its result, and for an error that ``SPOILT`` does not know."""
+
+MERGED: Final = "#MERGED!"
+"""Stands for a cell that is merged with the one to its left: the value may belong to either column."""

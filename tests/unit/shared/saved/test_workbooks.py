@@ -1,0 +1,166 @@
+"""A workbook's cells are read as Excel shows them, however the XML is written, within the limits."""
+
+import subprocess
+import sys
+from datetime import date, datetime
+
+import openpyxl
+import pytest
+import xlsxwriter
+
+from shared.lms.files import non_staff_profile, read_completions, validate_lms_file
+from tests.support.workbooks import MAIN, write_large_list, write_workbook
+
+HEADINGS = ("reference", "kind", "first_name", "last_name", "start", "end")
+FERN = ("V-1", "volunteer", "Fern", "Sampleton", date(2026, 3, 2))
+ROWAN = ("V-2", "student", "Rowan", "Mockford", date(2026, 3, 2))
+
+
+def save(folder, *rows, merged=(), epoch=None):
+    book = openpyxl.Workbook()
+    if epoch:
+        book.epoch = epoch
+    for row in rows:
+        book.active.append(row)
+    for cells in merged:
+        book.active.merge_cells(cells)
+    book.save(folder / "list.xlsx")
+    return folder / "list.xlsx"
+
+
+def read_ends(path):
+    return [row.fields.get("end") for row in read_completions(path, non_staff_profile())]
+
+
+def list_faults(path):
+    return [(fault.code, fault.line, fault.column) for fault in validate_lms_file(path, non_staff_profile()).faults]
+
+
+def build_row(*texts, prefix=""):
+    cells = (
+        f'<{prefix}c t="inlineStr"><{prefix}is><{prefix}t>{text}</{prefix}t></{prefix}is></{prefix}c>' for text in texts
+    )
+    return f"<{prefix}row>{''.join(cells)}</{prefix}row>"
+
+
+@pytest.mark.parametrize(
+    ("serial", "day"),
+    [(2958465.999999965, "9999-12-31"), (46112.999999965, "2026-03-31"), (46112.99999999999, "2026-04-01")],
+)
+def test_the_last_moment_of_a_day_stays_on_that_day(tmp_path, serial, day):
+    with xlsxwriter.Workbook(tmp_path / "list.xlsx", {"default_date_format": "dd/mm/yyyy"}) as book:
+        sheet = book.add_worksheet()
+        sheet.write_row(0, 0, HEADINGS)
+        sheet.write_row(1, 0, FERN)
+        sheet.write_number(1, 5, serial, book.add_format({"num_format": 22}))
+    assert read_ends(tmp_path / "list.xlsx") == [day]
+
+
+def test_dates_of_a_workbook_that_counts_from_1904_are_read(tmp_path):
+    path = save(tmp_path, HEADINGS, (*FERN, date(2026, 3, 31)), epoch=datetime(1904, 1, 1))  # noqa: DTZ001
+    assert read_ends(path) == ["2026-03-31"]
+
+
+@pytest.mark.parametrize(
+    ("number_format", "text"),
+    [('0 "days"', "47"), ("[Red]0", "47"), ("0\\h", "47"), ("0.00E+00", "47"), ("[$-809]d mmm yy", "1900-02-16")],
+)
+def test_only_a_date_format_makes_a_number_a_date(tmp_path, number_format, text):
+    with xlsxwriter.Workbook(tmp_path / "list.xlsx") as book:
+        sheet = book.add_worksheet()
+        sheet.write_row(0, 0, HEADINGS)
+        sheet.write_number(1, 0, 47, book.add_format({"num_format": number_format}))
+    assert [row.fields["reference"] for row in read_completions(tmp_path / "list.xlsx", non_staff_profile())] == [text]
+
+
+@pytest.mark.parametrize("value", ["#N/A", "#REF!", "#DIV/0!", "=VLOOKUP(A2,H:I,2)"])
+def test_an_error_value_or_a_formula_without_a_result_is_a_fault_of_its_row(tmp_path, value):
+    assert list_faults(save(tmp_path, HEADINGS, (*FERN, value), ROWAN))[0] == ("L109", 2, "end")
+
+
+def test_a_cell_merged_over_rows_holds_for_each_of_them(tmp_path):
+    path = save(tmp_path, HEADINGS, (*FERN, date(2026, 4, 1)), ROWAN, (), ("V-3", *ROWAN[1:]), merged=["F2:F4"])
+    assert read_ends(path) == ["2026-04-01", "2026-04-01", None]
+    first, *others = read_completions(path, non_staff_profile())
+    resumed = read_completions(path, non_staff_profile(), offset=first.offset, line=first.last_line, position=1)
+    assert list(resumed) == others
+
+
+def test_a_cell_merged_over_two_columns_is_a_fault_of_its_row(tmp_path):
+    assert list_faults(save(tmp_path, HEADINGS, FERN, ROWAN, merged=["E2:F2"]))[0] == ("L109", 2, "end")
+
+
+def test_merged_titles_headings_and_totals_are_not_data(tmp_path):
+    rows = [("Volunteers",), HEADINGS, (), FERN, ("Total: 1",)]
+    path = save(tmp_path, *rows, merged=["A1:F1", *(f"{column}2:{column}3" for column in "ABCDEF"), "A5:F5"])
+    assert (read_ends(path), list_faults(path)) == ([None], [])
+
+
+@pytest.mark.parametrize(
+    "far_cell",
+    [
+        '<x:row r="1048576"><x:c r="Z1048576"><x:v>1</x:v></x:c></x:row>',
+        "<x:row r='300000'><x:c t='n'\n r='A300000'><x:v>1</x:v></x:c></x:row>",
+        '<x:row r="300000"><x:c><x:v>1</x:v></x:c></x:row>',
+        '<x:row r="1000"><x:c r="XFD1000"><x:v>1</x:v></x:c></x:row>',
+    ],
+)
+def test_the_limits_hold_however_the_sheet_is_written(tmp_path, far_cell):
+    pieces = [f'<x:worksheet xmlns:x="{MAIN}"><x:sheetData>', build_row(*HEADINGS, prefix="x:"), far_cell]
+    path = write_workbook(tmp_path / "list.xlsx", [*pieces, "</x:sheetData></x:worksheet>"], sheet_part="data.xml")
+    assert [code for code, _, _ in list_faults(path)] == ["L008"]
+
+
+def test_rich_text_is_joined_and_phonetic_hints_are_left_out(tmp_path):
+    name = '<c t="inlineStr"><is><r><t>Fe</t></r><r><t>r_x006E_</t></r><rPh><t>hint</t></rPh></is></c>'
+    rows = build_row(*HEADINGS) + build_row("V-1", "bank", "NAME", "Sampleton", "2026-03-02")
+    rows = rows.replace('<c t="inlineStr"><is><t>NAME</t></is></c>', name)
+    path = write_workbook(
+        tmp_path / "list.xlsx", [f'<worksheet xmlns="{MAIN}"><sheetData>{rows}</sheetData></worksheet>']
+    )
+    assert [row.fields["first_name"] for row in read_completions(path, non_staff_profile())] == ["Fern"]
+
+
+@pytest.mark.parametrize(
+    "sheet",
+    [
+        "<worksheet><sheetData><row>",
+        '<worksheet><sheetData><row><c t="s"><v>7</v></c></row></sheetData></worksheet>',
+        '<worksheet><sheetData><row><c r="?"><v>7</v></c></row></sheetData></worksheet>',
+        '<!DOCTYPE worksheet [<!ENTITY a "b">]><worksheet/>',
+        "<a>" * 1000 + "</a>" * 1000,
+    ],
+    ids=["cut short", "unknown string", "no cell name", "entities", "deeply nested"],
+)
+def test_a_damaged_sheet_is_refused(tmp_path, sheet):
+    assert [code for code, _, _ in list_faults(write_workbook(tmp_path / "list.xlsx", [sheet]))] == ["L007"]
+
+
+def test_one_long_text_in_many_cells_counts_each_time(tmp_path):
+    rows = ['<row><c t="s"><v>0</v></c></row>'] * 5000
+    path = write_workbook(
+        tmp_path / "list.xlsx", ["<worksheet><sheetData>", *rows, "</sheetData></worksheet>"], ["x" * 32_000]
+    )
+    assert [code for code, _, _ in list_faults(path)] == ["L008"]
+
+
+MEASURE = """
+import sys
+from pathlib import Path
+from shared.lms.files import check_lms_file, non_staff_profile
+
+def read_peak_kib():
+    return int(Path("/proc/self/status").read_text().partition("VmHWM:")[2].split()[0])
+
+profile, before = non_staff_profile(), read_peak_kib()
+print(check_lms_file(Path(sys.argv[1]), profile).data_records, (read_peak_kib() - before) // 1024)
+"""
+
+
+@pytest.mark.parametrize("shared_strings", [False, True])
+def test_a_tenth_of_the_largest_workbook_takes_under_20_mib(tmp_path, shared_strings):
+    path = write_large_list(tmp_path / "list.xlsx", 24_000, shared_strings=shared_strings)
+    output = subprocess.run([sys.executable, "-c", MEASURE, path], capture_output=True, text=True, check=True).stdout
+    rows, growth_mib = map(int, output.split())
+    assert rows == 24_000
+    assert growth_mib < 20
