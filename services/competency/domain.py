@@ -131,6 +131,8 @@ def _of_elements(
             decided.append(read)
             continue
         achieved.append(read)
+        if not around.has_come(read.day):
+            continue
         held[read.definition.competence_id].append(InEsr(read.day, read.expiry.day))
         for one in read.accepted:
             newest[one] = max(newest.get(one, read.day), read.day)

@@ -6,6 +6,7 @@ what matters, the later one sees all of it.
 
 from collections import defaultdict
 from collections.abc import Sequence
+from functools import partial
 from typing import Final
 
 from services.competency import answers, listed, queue, store
@@ -51,7 +52,7 @@ class CompetencyHandlers:
 
     async def on_records(self, messages: Sequence[Message]) -> None:
         """Store definitions, elements and completions, then decide for the people they concern."""
-        batch = records.sort_out(messages, fact_of, deletion_of)
+        batch = records.sort_out(messages, partial(fact_of, today=self._work.clock.today()), deletion_of)
         stored = await self._facts.commit(self._work.engine, batch, queue.enqueue_people)
         for vpd in sorted({fact.vpd for _, fact in batch.facts if fact.entity == "competence"}):
             await self.desk.propose(vpd)

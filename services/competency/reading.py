@@ -1,11 +1,14 @@
 """Records as facts and deletions of this service."""
 
+from datetime import date
+
 from services.competency.domain import Completion, Definition, Element, ReportRow
 from shared import records
 from shared.codes import LmsCode, MessageCode
 from shared.errors import RecordError
 from shared.esr.faults import RecordCode
 from shared.facts import Deletion, Fact
+from shared.lms.files.plausible import find_impossible_date
 from shared.records import Record
 
 
@@ -18,7 +21,7 @@ def deletion_of(record: Record) -> Deletion:
     return Deletion(record.message.vpd, record.entity, key, record.version)
 
 
-def fact_of(record: Record) -> Fact:
+def fact_of(record: Record, today: date | None = None) -> Fact:
     """Turn a record into a fact; what cannot be decided upon later is refused now."""
     vpd, data = record.message.vpd, dict(record.fields)
     if record.entity == "competence":
@@ -32,20 +35,28 @@ def fact_of(record: Record) -> Fact:
     if record.entity == "completion":
         completion = records.read(record, Completion)
         person_id = _learner(vpd, completion.user_idnumber)
-        if not completion.has_day:
-            raise RecordError(LmsCode.L103, "completed_at is at the very edge of the calendar")
+        _check_dates(completion, today)
         return Fact(vpd, record.entity, completion.key, "", person_id, record.version, data)
     if record.entity == "certification":
         row = records.read(record, ReportRow)
         person_id = _learner(vpd, row.user_idnumber)
-        if row.completion is not None and not row.completion.has_day:
-            raise RecordError(LmsCode.L103, "completed_at is at the very edge of the calendar")
+        if row.completion is not None:
+            _check_dates(row.completion, today)
         key = f"{row.user_idnumber}|{row.certification_idnumber}"
         completed = row.completed_at.isoformat() if row.completed_at else ""
         # A history tells of the very completion that stands while its window is open, and must not hide that it does.
         moment = f"history {completed}" if row.status == "history" else completed
         return Fact(vpd, record.entity, key, moment, person_id, record.version, data)
     raise RecordError(MessageCode.R903, f"{record.entity} is not a record that competency handles")
+
+
+def _check_dates(completion: Completion, today: date | None) -> None:
+    """Raise RecordError for dates that cannot be right, however the record came. A wrong one can be withdrawn."""
+    if not completion.has_day:
+        raise RecordError(LmsCode.L103, "completed_at is at the very edge of the calendar")
+    if not completion.withdrawn and (impossible := find_impossible_date(completion.day, completion.expires_on, today)):
+        field, reason = impossible
+        raise RecordError(LmsCode.L110, f"{field}: {LmsCode.L110.meaning}: it {reason}")
 
 
 def _learner(vpd: str, user_idnumber: str) -> str:

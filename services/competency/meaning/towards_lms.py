@@ -19,6 +19,7 @@ from services.competency.meaning.learning import Element
 from services.competency.meaning.standing import NOWHERE, Standing
 from services.competency.renewal.esr import Expiry
 from shared.facts import Fact
+from shared.lms.files.plausible import is_in_future
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,6 +30,10 @@ class Surroundings:
     catalogue: Catalogue
     standings: Mapping[str, Standing]
     day: date
+
+    def has_come(self, day: date) -> bool:
+        """Whether learning of ``day`` can have happened; if not, it outranks nothing. ``date.min`` is no known day."""
+        return self.day == date.min or not is_in_future(day, self.day)
 
 
 class Achievement(msgspec.Struct, frozen=True, gc=False):
@@ -155,8 +160,9 @@ def _verdict(
     dates = around.catalogue.said.dates
     if dates.when_they_differ == "lms" and stands.certified:
         return "older", "kept_by_lms", "the LMS is certified, and its date counts"
-    if stands.newest is not None and stands.newest > one.day:
-        return "older", "newer_in_lms", f"the LMS holds a newer completion on {stands.newest}"
+    newest_in_lms = max(filter(around.has_come, stands.days), default=date.min)
+    if newest_in_lms > one.day:
+        return "older", "newer_in_lms", f"the LMS holds a newer completion on {newest_in_lms}"
     if newest_in_esr is not None and newest_in_esr > one.day:
         return "older", "newer_in_esr", f"ESR holds a newer achievement on {newest_in_esr}"
     return "certification", "", ""
