@@ -2,7 +2,7 @@
 
 Spreadsheets and people write ``v-12`` for ``V-12``, and ``47`` for ``0047``. Capitals make no other person: the
 reference that was known first stands, and with it the person's account. Lost zeros may make another person, so they
-are asked about.
+are asked about. So is another person under a known reference, who would take over the first one's account and learning.
 """
 
 from collections import defaultdict
@@ -13,9 +13,11 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.people.duplicates.identity import Entry, is_another_person
 from services.people.reading import deletion_of, fact_of
 from shared.codes import LmsCode
 from shared.errors import RecordError
+from shared.facts import Version
 from shared.records import Batch, Record
 
 _ENTITY: Final = "non_staff"
@@ -23,6 +25,9 @@ _FIELD: Final = "reference"
 
 _Known = dict[tuple[str, str], list[str]]
 """References as they are known, by trust and by what they have in common with others."""
+
+_Entries = dict[tuple[str, str], tuple[Version, Entry]]
+"""The newest entry under each trust and reference, also of a person who was removed: their account still exists."""
 
 
 async def settle(connection: AsyncConnection, batch: Batch) -> None:
@@ -35,10 +40,11 @@ async def settle(connection: AsyncConnection, batch: Batch) -> None:
         return
     for vpd in sorted({record.message.vpd for record in said}):
         await connection.execute(_LOCK, {"key": f"people/references/{vpd}"})
-    known = await _known(connection, said)
+    known, entries = await _load_known(connection, said)
     spelled: dict[int, Record | RecordError] = {}
     for record in sorted(said, key=lambda one: one.version.order):
-        spelled[id(record)] = _spelled(record, known)
+        result = _spelled(record, known)
+        spelled[id(record)] = result if isinstance(result, RecordError) else _check_person(result, entries)
     _put(batch, spelled)
 
 
@@ -75,18 +81,35 @@ def _spelled(record: Record, known: _Known) -> Record | RecordError:
     return record
 
 
+def _check_person(record: Record, entries: _Entries) -> Record | RecordError:
+    """Return a fault for a record that names another person than its reference has; else note it as the newest."""
+    key, version = (record.message.vpd, record.fields[_FIELD]), record.version
+    known_version, entry = entries.get(key, (version, {}))
+    if known_version.file_no > version.file_no:  # it is superseded, whoever it names
+        return record
+    same_file = known_version.file_no == version.file_no
+    if known_version.order != version.order and is_another_person(entry, record.fields, same_file=same_file):
+        where = f"line {known_version.line}" + ("" if same_file else " of an earlier list")
+        return RecordError(LmsCode.L202, f"{_FIELD}: {LmsCode.L202.meaning}; see {where}")
+    if record.action != "delete" and known_version.order <= version.order:
+        entries[key] = (version, record.fields)
+    return record
+
+
 def _folded(reference: str) -> str:
     """Return what a reference has in common with those that may be meant by it."""
     return reference.lower().lstrip("0") if reference.isdecimal() else reference.lower()
 
 
-async def _known(connection: AsyncConnection, said: Sequence[Record]) -> _Known:
+async def _load_known(connection: AsyncConnection, said: Sequence[Record]) -> tuple[_Known, _Entries]:
     keys = sorted({(record.message.vpd, _folded(record.fields[_FIELD])) for record in said})
     rows = await connection.execute(_ALIKE, {"vpd": [vpd for vpd, _ in keys], "folded": [one for _, one in keys]})
     known: _Known = defaultdict(list)
+    entries: _Entries = {}
     for row in rows:
         known[row.vpd, row.folded].append(row.key)
-    return known
+        entries[row.vpd, row.key] = (Version(row.file, row.file_no, row.line), row.data)
+    return known, entries
 
 
 _LOCK: Final = text("SELECT pg_advisory_xact_lock(hashtextextended(:key, 7))")
@@ -94,7 +117,9 @@ _LOCK: Final = text("SELECT pg_advisory_xact_lock(hashtextextended(:key, 7))")
 _ALIKE: Final = text(
     "WITH known AS MATERIALIZED (SELECT vpd, key, CASE WHEN key ~ '^[0-9]+$' THEN ltrim(key, '0') ELSE lower(key) END "
     "AS folded FROM people.facts WHERE vpd = ANY(CAST(:vpd AS text[])) AND entity = 'non_staff') "
-    "SELECT k.vpd, k.key, k.folded FROM known k "
-    "JOIN unnest(CAST(:vpd AS text[]), CAST(:folded AS text[])) AS t(vpd, folded) USING (vpd, folded) ORDER BY 1, 2"
+    "SELECT k.vpd, k.key, k.folded, f.file, f.file_no, f.line, f.data FROM known k "
+    "JOIN unnest(CAST(:vpd AS text[]), CAST(:folded AS text[])) AS t(vpd, folded) USING (vpd, folded) "
+    "CROSS JOIN LATERAL (SELECT file, file_no, line, data FROM people.facts "
+    "WHERE (vpd, entity, key) = (k.vpd, 'non_staff', k.key) LIMIT 1) f ORDER BY 1, 2"
 )
 """A trust's list is short beside its staff, and the primary key begins with trust and entity."""

@@ -1,0 +1,67 @@
+"""Whether two entries of a trust's list under one reference are two people. No I/O here."""
+
+import re
+import unicodedata
+from collections.abc import Mapping
+from difflib import SequenceMatcher
+from typing import Final
+
+Entry = Mapping[str, str]
+
+_MIN_SIMILARITY: Final = 0.75
+"""Of two spellings of one name: a wrong letter in four."""
+_WORD: Final = re.compile(r"[^\W_]+")
+
+
+def is_another_person(known: Entry, new: Entry, *, same_file: bool) -> bool:
+    """Whether ``new`` differs from ``known`` by more than a correction or a change of name would explain.
+
+    From one list to the next, a person may change one of first name, last name and date of birth. Nobody changes their
+    name within one file. A detail that either entry lacks counts neither way.
+    """
+    first_differs, last_differs = (_differ(known, new, name, name) for name in ("first_name", "last_name"))
+    if not (first_differs or last_differs) or _are_swapped(known, new):
+        return False
+    same_birth, same_email = _agree(known, new, "date_of_birth"), _agree(known, new, "email")
+    if same_birth is False:
+        return first_differs or not same_email  # a family may share an address
+    if same_birth or same_email:
+        return False
+    if same_file or (first_differs and last_differs):
+        return True
+    # Two people called Jones, unless it is Katherine who has become Kate.
+    return (
+        first_differs and same_email is False and _split(known, "first_name")[0][0] != _split(new, "first_name")[0][0]
+    )
+
+
+def _agree(known: Entry, new: Entry, field: str) -> bool | None:
+    return known[field].casefold() == new[field].casefold() if known.get(field) and new.get(field) else None
+
+
+def _are_swapped(known: Entry, new: Entry) -> bool:
+    complete = all(_split(entry, name) for entry in (known, new) for name in ("first_name", "last_name"))
+    return complete and not (
+        _differ(known, new, "first_name", "last_name") or _differ(known, new, "last_name", "first_name")
+    )
+
+
+def _differ(known: Entry, new: Entry, known_field: str, new_field: str) -> bool:
+    """Whether two names share no word, allowing for typing errors, short forms and initials."""
+    known_words, new_words = _split(known, known_field), _split(new, new_field)
+    if not (known_words and new_words):
+        return False
+    pairs = [(left, right) for left in known_words for right in new_words]
+    return not any(_resemble(*pair) for pair in (("".join(known_words), "".join(new_words)), *pairs))
+
+
+def _resemble(left: str, right: str) -> bool:
+    if left.startswith(right) or right.startswith(left):
+        return True
+    return SequenceMatcher(None, left, right).ratio() >= _MIN_SIMILARITY
+
+
+def _split(entry: Entry, field: str) -> list[str]:
+    """Return the words of a name, without capitals, accents and apostrophes."""
+    letters = unicodedata.normalize("NFKD", entry.get(field, "").casefold().replace("'", ""))
+    return _WORD.findall("".join(letter for letter in letters if not unicodedata.combining(letter)))
