@@ -35,9 +35,12 @@ def waiting(
     trust: Trust = "",
     after: Annotated[str, typer.Option("--after", help="Go on after this person ID.")] = "",
     limit: Annotated[int, typer.Option("--limit", min=1, max=MOST_ROWS, help="How many.")] = MOST_ROWS,
+    warnings: Annotated[
+        bool, typer.Option("--warnings", help="List accounts with a substituted value instead.")
+    ] = False,
 ) -> None:
     """List people whose account is not made yet, or was refused, with the code why."""
-    answer(_at(target, trust).waiting(after, limit))
+    answer(_at(target, trust).waiting(after, limit, warnings=warnings))
 
 
 @app.command()

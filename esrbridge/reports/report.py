@@ -86,6 +86,7 @@ async def _trust(bridge: Seen, books: Mapping[str, NightBook], trust: TrustConfi
         "needs_somebody": [one.told for one in matters if not one.passes(now)],
         "people": states,
         "accounts": counts["accounts"],
+        "account_warnings": counts["account_warnings"],
         "operator": questions,
         "findings": [{"code": one.code, "sentence": one.sentence} for one in site.findings],
         "certifications": counts["certification"],

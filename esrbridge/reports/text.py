@@ -11,6 +11,8 @@ from esrbridge.reports.report import needs_attention
 from esrbridge.reports.steps import next_step
 from shared.accounting import WORDS
 from shared.attention.matters import What
+from shared.codes import AccountCode
+from shared.esr.faults import is_warning
 
 NAME_WIDTH: Final = 40
 """Names of ESR's files have fewer characters: one that is broken in two cannot be copied into the next command."""
@@ -86,6 +88,14 @@ def _show_matters(vpd: str, trust: dict[str, Any], screen: Console, target: str)
 
 def _show_looks(trust: dict[str, Any], screen: Console) -> None:
     """Print what somebody may want to look at."""
+    for file in trust["files"]:
+        for warning in (fault for fault in file.get("faults", ()) if is_warning(fault["code"])):
+            screen.print(f"  {file['name']}: {warning['code']}: {warning['text']}", style="yellow", markup=False)
+        if file.get("warned_records"):
+            text = f"lines taken with a warning: {file['warned_records']:,}; 'esrbridge validate' lists them"
+            screen.print(f"  {file['name']}: {text}", style="yellow", markup=False)
+    for code, number in trust.get("account_warnings", {}).items():
+        screen.print(f"  accounts with warning {code}: {number:,} ({AccountCode[code].meaning})", style="yellow")
     for step in trust["late_steps"]:
         code = f", {step['code']}" if step["code"] else ""
         screen.print(f"  step {step['step']} of {step['day']}: {step['state']}, not done in time{code}", style="yellow")

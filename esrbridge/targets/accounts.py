@@ -28,9 +28,9 @@ class Accounts(Target):
             raise ConfigurationError("no account is kept for this person")
         return found
 
-    async def waiting(self, after: str, limit: int) -> Any:  # noqa: ANN401 - JSON
-        """Return the people whose account is not made, or was refused."""
-        asked: dict[str, Any] = {"after": after, "limit": limit}
+    async def waiting(self, after: str, limit: int, *, warnings: bool = False) -> Any:  # noqa: ANN401 - JSON
+        """Return the people whose account is not made, or was refused; or those whose account has warnings."""
+        asked: dict[str, Any] = {"after": after, "limit": limit, "warnings": warnings}
         return await self.get("/accounts", partial(desk.waiting, **asked), **asked)
 
     async def matches(self, *, reveal: bool) -> Any:  # noqa: ANN401 - JSON

@@ -58,6 +58,7 @@ ACCOUNTS: Final = Table(
     ),
     Column("not_before", DateTime(timezone=True), comment="an outcome is unknown; it can be looked up from then on"),
     Column("matched", Text, nullable=False, server_default="", comment="new, linked, asked; empty: not looked at yet"),
+    Column("warnings", Text, nullable=False, server_default="", comment="codes of substituted values, blank-separated"),
     Column("directory_name", Text, nullable=False, server_default=""),
     Column("jobs", JSONB, nullable=False, server_default="{}", comment="job assignments as the LMS accepted them"),
     Column("jobs_refused", Text, nullable=False, server_default=""),
@@ -120,6 +121,7 @@ COMPLETIONS: Final = Table(
     Column("asked", Boolean, nullable=False, server_default=false(), comment="an operator wants it sent again"),
     Column("waits_for", Text, nullable=False, server_default="", comment="answer, person, content, day or operator"),
     Column("look_on", Date, comment="business day from which it has to be decided on again"),
+    Column("fault_column", Text, nullable=False, server_default="", comment="that makes it unsendable"),
     Index("completions_due", "vpd", "person_id", "key", postgresql_where=text("look_on IS NOT NULL")),
     Index("completions_cases", "vpd", "person_id", "key", postgresql_where=text("waits_for = 'operator'")),
 )

@@ -24,6 +24,7 @@ async def counts(connection: AsyncConnection, vpd: str) -> dict[str, dict[str, i
     )
     found: dict[str, dict[str, int]] = {
         "accounts": {row.state: row.number for row in accounts},
+        "account_warnings": {row.code: row.number for row in await connection.execute(_ACCOUNT_WARNINGS, {"vpd": vpd})},
         "certification": {},
         "evidence": {},
         "completions": {row.state: row.number for row in completions},
@@ -32,6 +33,11 @@ async def counts(connection: AsyncConnection, vpd: str) -> dict[str, dict[str, i
         found[row.kind][row.state] = row.number
     return found
 
+
+_ACCOUNT_WARNINGS: Final = text(
+    "SELECT code, count(*) AS number FROM outbound.accounts, unnest(string_to_array(warnings, ' ')) AS code "
+    "WHERE vpd = :vpd AND warnings <> '' AND NOT (seen->>'suspended')::boolean GROUP BY 1 ORDER BY 1"
+)
 
 _ACCOUNT_STATES: Final = text(
     "SELECT CASE WHEN refused <> '' THEN 'refused' WHEN seen IS NULL AND dirty THEN 'waiting' "

@@ -3,6 +3,8 @@
 from collections.abc import Callable
 from typing import Final
 
+from msgspec.structs import replace
+
 from services.people.derivation.slices import AssignmentSlice, NonStaff, Organisation, PersonSlice, PositionSlice
 from shared import records
 from shared.codes import MessageCode
@@ -30,6 +32,9 @@ def deletion_of(record: Record) -> Deletion:
 def fact_of(record: Record) -> Fact:
     """Return the fact a record states. Raises RecordError naming the column that is missing or malformed."""
     key = _key(record)
+    if record.entity in ("person", "non_staff") and "first_name" not in record.fields:
+        # Stored as an empty text: the previous release cannot read a fact that lacks it.
+        record = replace(record, fields=record.fields | {"first_name": ""})
     owner, start = _READ.get(record.entity, _nobody)(record)
     return Fact(record.message.vpd, record.entity, key, start, owner, record.version, dict(record.fields))
 

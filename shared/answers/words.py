@@ -21,7 +21,7 @@ REMEDIES: Final[dict[Remedy, str]] = {
 """What follows by itself from a refusal, by its remedy."""
 
 _AGAIN: Final = "then have the file's records sent again (`esrbridge completions resend`)."
-_MEND: Final = "Mend the value in the LMS or in the mapping"
+_MEND: Final = "Correct the value in the LMS, in the mapping or, if it is about the person, in ESR"
 
 OURS: Final[dict[str, str]] = {
     "F000": "Look at the refused records of the file; each has its own code.",
@@ -41,6 +41,9 @@ OURS: Final[dict[str, str]] = {
     "R104": "Compare the value with ESR's list. ESR also answers this for a reference that it has already loaded with "
     "other content.",
     "R105": "Compare the profile's record types with what ESR expects.",
+    "R106": f"{_MEND}: it holds a character that ESR's files cannot carry.",
+    "R107": f"{_MEND}: it does not have the form that ESR expects.",
+    "R108": "Compare the profile's columns of completion records with the built-in profile: one is missing.",
 }
 """What to do about codes that say something else of our own files than of files we get."""
 

@@ -17,7 +17,9 @@ class Doubts:
         self._mail = [(place, column.name) for place, column in columns if column.name.endswith("email")]
         self._birth = places.get("date_of_birth")
         self._start = places.get("effective_start")
-        self.any = bool(self._mail) or self._birth is not None
+        optional = {column.name for _, column in columns if not column.required}
+        self._first_name = places["first_name"] if "first_name" in optional else None
+        self.any = bool(self._mail) or self._birth is not None or self._first_name is not None
         """Whether there is anything to look at."""
 
     def about(self, values: Sequence[str]) -> bool:
@@ -25,6 +27,8 @@ class Doubts:
         for place, _ in self._mail:
             if values[place] and "@" not in values[place]:
                 return True
+        if self._lacks_first_name(values):
+            return True
         return self._birth is not None and bool(values[self._birth]) and self._born_oddly(values, values[self._birth])
 
     def explain(self, values: MutableSequence[str], line: int) -> Iterator[Fault]:
@@ -35,6 +39,11 @@ class Doubts:
                 yield Fault(RecordCode.R112, line, name, f"{name} is no address and is left out")
         if self._birth is not None and values[self._birth] and self._born_oddly(values, values[self._birth]):
             yield Fault(RecordCode.R113, line, "date_of_birth", "date_of_birth cannot be right")
+        if self._lacks_first_name(values):
+            yield Fault(RecordCode.R114, line, "first_name", "first_name is empty")
+
+    def _lacks_first_name(self, values: Sequence[str]) -> bool:
+        return self._first_name is not None and not values[self._first_name].strip()
 
     def _born_oddly(self, values: Sequence[str], birth: str) -> bool:
         start = values[self._start] if self._start is not None else ""

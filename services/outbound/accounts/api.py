@@ -115,10 +115,14 @@ def _add_reads(router: APIRouter, reader: Reader, reconciler: Reconciler) -> Non
         vpd: Vpd,
         after: Annotated[str, Query(max_length=255, pattern=r"^[^\x00]*$")] = "",
         limit: Annotated[int, Query(ge=1, le=desk.LISTED)] = desk.LISTED,
+        warnings: bool = False,
     ) -> list[Json]:
-        """People whose account is not made, or was refused, in pages: the next is after the last ``person_id``."""
+        """People whose account is not made, or was refused, in pages: the next is after the last ``person_id``.
+
+        ``warnings``: instead, people whose account has a substitute for a value that the LMS would refuse.
+        """
         async with reader.trust(vpd) as connection:
-            return await desk.waiting(connection, vpd, after, limit)
+            return await desk.waiting(connection, vpd, after, limit, warnings=warnings)
 
     @router.get("/accounts/{person_id}")
     async def account(vpd: Vpd, person_id: str) -> Json:

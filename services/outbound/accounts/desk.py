@@ -186,9 +186,16 @@ async def account(connection: AsyncConnection, vpd: str, person_id: str) -> dict
     return None if row is None else _told(row)
 
 
-async def waiting(connection: AsyncConnection, vpd: str, after: str = "", limit: int = LISTED) -> list[dict[str, Any]]:
-    """Return people whose account is not made, or was refused, by person ID: as ``account`` tells of each."""
-    rows = await connection.execute(_WAITING, {"vpd": vpd, "after": after, "limit": limit})
+async def waiting(
+    connection: AsyncConnection, vpd: str, after: str = "", limit: int = LISTED, *, warnings: bool = False
+) -> list[dict[str, Any]]:
+    """Return people whose account is not made, or was refused, by person ID: as ``account`` tells of each.
+
+    With ``warnings``, return instead those whose open account has a substituted value.
+    """
+    rows = await connection.execute(
+        _WITH_WARNINGS if warnings else _WAITING, {"vpd": vpd, "after": after, "limit": limit}
+    )
     return [_told(row) for row in rows.mappings()]
 
 
@@ -228,11 +235,17 @@ _QUESTIONS: Final = text("SELECT count(*) FROM outbound.matches WHERE vpd = :vpd
 _SHOWN: Final = """
 SELECT person_id, person->>'state' AS state, seen->>'idnumber' AS idnumber, seen IS NOT NULL AS made,
     CAST(seen->>'suspended' AS boolean) AS suspended, seen->>'account_type' AS account_type, dirty AS waiting, refused,
-    matched, closes_on, jobs_refused, (SELECT array_agg(key) FROM jsonb_object_keys(jobs) AS key) AS jobs
+    matched, closes_on, jobs_refused, (SELECT array_agg(key) FROM jsonb_object_keys(jobs) AS key) AS jobs,
+    string_to_array(warnings, ' ') AS warnings
 FROM outbound.accounts WHERE vpd = :vpd
 """
 
 _ACCOUNT: Final = text(f"{_SHOWN} AND person_id = :person_id")
+
+_WITH_WARNINGS: Final = text(
+    f"{_SHOWN} AND person_id > :after AND warnings <> '' AND NOT CAST(seen->>'suspended' AS boolean) "
+    "ORDER BY person_id LIMIT :limit"
+)
 
 _WAITING: Final = text(
     f"{_SHOWN} AND person_id > :after AND (refused <> '' OR seen IS NULL AND (dirty OR matched = 'asked')) "

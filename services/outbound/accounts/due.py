@@ -55,6 +55,7 @@ class Noted:
 
     ``account``: as it now is. ``refused``: the LMS's code. ``not_before``: its outcome is unknown.
     ``look_on``: business day on which to look again. ``released``: no guard is to hold its closing.
+    ``warnings``: codes of the values that were substituted, separated by blanks.
     """
 
     person_id: str
@@ -68,6 +69,7 @@ class Noted:
     look_on: date | None = None
     directory_name: str | None = None
     released: bool = False
+    warnings: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,6 +137,7 @@ async def note_accounts(connection: AsyncConnection, vpd: str, noted: Sequence[N
             "not_before": [one.not_before for one in ordered],
             "look_on": [one.look_on for one in ordered],
             "directory_name": [one.directory_name for one in ordered],
+            "warnings": [one.warnings for one in ordered],
             "released": [one.released for one in ordered],
         },
     )
@@ -200,6 +203,7 @@ UPDATE outbound.accounts a SET seen = COALESCE(CAST(t.seen AS jsonb), a.seen),
     refused = CASE WHEN a.revision = t.revision THEN t.refused ELSE a.refused END,
     dirty = a.dirty AND NOT (a.revision = t.revision AND t.done),
     closed_on = COALESCE(t.closed_on, a.closed_on), matched = COALESCE(t.matched, a.matched),
+    warnings = COALESCE(t.warnings, a.warnings),
     not_before = t.not_before, directory_name = COALESCE(t.directory_name, a.directory_name),
     look_on = CASE WHEN a.revision = t.revision AND t.done THEN t.look_on ELSE a.look_on END,
     released = a.released OR a.revision = t.revision AND t.released, jobs_dirty = a.jobs_dirty OR t.seen IS NOT NULL
@@ -207,7 +211,8 @@ UPDATE outbound.accounts a SET seen = COALESCE(CAST(t.seen AS jsonb), a.seen),
 FROM unnest(CAST(:person_id AS text[]), CAST(:revision AS bigint[]), CAST(:seen AS text[]), CAST(:refused AS text[]),
     CAST(:done AS boolean[]), CAST(:closed_on AS date[]), CAST(:matched AS text[]),
     CAST(:not_before AS timestamptz[]), CAST(:look_on AS date[]), CAST(:directory_name AS text[]),
-    CAST(:released AS boolean[]))
-    AS t(person_id, revision, seen, refused, done, closed_on, matched, not_before, look_on, directory_name, released)
+    CAST(:released AS boolean[]), CAST(:warnings AS text[]))
+    AS t(person_id, revision, seen, refused, done, closed_on, matched, not_before, look_on, directory_name, released,
+        warnings)
 WHERE a.vpd = :vpd AND a.person_id = t.person_id
 """)

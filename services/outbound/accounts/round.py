@@ -11,6 +11,7 @@ from services.outbound.accounts import due, guard
 from services.outbound.accounts.directory import Directory
 from services.outbound.accounts.due import AccountRow, Noted
 from services.outbound.accounts.linking import GONE, NO_CAUSE, TAKEN, Linking
+from services.outbound.accounts.substitutes import substitute_refused_values
 from services.outbound.domain import Step, next_step
 from services.outbound.learning import due as due_learning
 from services.outbound.lms import refused
@@ -107,8 +108,7 @@ class AccountsRound:
         settled: list[Noted] = []
         for row in rows:
             name = names.get(row.person_id, "")
-            told = wanted_account(self._trust.vpd, row.person, policy, day, name)
-            wanted = as_owned(told, row.seen, row.matched)
+            wanted, warnings = self._build_wanted(row, name, day)
             reactivates = policy.reactivate_on_rehire and not row.closed_by_others
             step = next_step(wanted, row.seen, reactivates=reactivates)
             if step is None and row.refused in GONE and row.seen is not None and not row.seen.suspended:
@@ -116,10 +116,19 @@ class AccountsRound:
             if step is None or (step.operation == "ensure_account" and row.matched == "asked"):
                 closed_on = day if wanted.suspended and row.closed_by_others else None
                 look_on = self._look_on(row, name, day)
-                settled.append(Noted(row.person_id, row.revision, look_on=look_on, closed_on=closed_on))
+                settled.append(
+                    Noted(row.person_id, row.revision, look_on=look_on, closed_on=closed_on, warnings=warnings)
+                )
             else:
                 steps.append((row, step))
         return steps, settled
+
+    def _build_wanted(self, row: AccountRow, directory_name: str, day: date) -> tuple[Account, str]:
+        """Return the account that the LMS should hold, and the codes of its warnings."""
+        wanted = wanted_account(self._trust.vpd, row.person, self._trust.accounts, day, directory_name)
+        owned = as_owned(wanted, row.seen, row.matched)
+        account, warnings = substitute_refused_values(owned, row.seen, row.person.preferred_name)
+        return account, " ".join(warnings)
 
     def _look_on(self, row: AccountRow, name: str, day: date) -> date | None:
         """The next day on which the account may have to change although nobody says anything."""
@@ -196,6 +205,7 @@ class AccountsRound:
             closed_on=day if step.operation == "suspend" else None,
             matched="new" if row.seen is None and row.matched != "own" else None,
             look_on=self._look_on(row, names.get(row.person_id, ""), day) if step.last else None,
+            warnings=self._build_wanted(row, names.get(row.person_id, ""), day)[1],
         )
 
     def _refused(self, unit: Unit, row: AccountRow, step: Step | None, answer: Answer, look_on: date | None) -> Noted:

@@ -6,12 +6,16 @@ from typing import Any
 import msgspec
 
 from shared.events import Person
+from shared.saved.transliteration import transliterate
 
 LOAD, WITHDRAW = "TCA", "TCD"
 """Record types: a completion, and one that is taken back."""
 
 REASONS: Mapping[str, str] = {"new": "NEW", "correction": "CORRECTION", "resend": "RESEND"}
 """``change_reason`` of a ``TCA`` record by what the item asks for."""
+
+FREE_TEXT_COLUMNS = ("certification_method", "source_course")
+"""Columns that carry the LMS's own words. ESR matches nothing by them, so a near spelling does no harm."""
 
 
 class Content(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -72,6 +76,16 @@ def completion_record(
         "last_update": said.completed_at[:19] or f"{said.achieved_on}T00:00:00",
     }
     return {name: value for name, value in columns.items() if value}
+
+
+def fit_free_text(columns: Mapping[str, str], encoding: str, delimiter: str) -> dict[str, str]:
+    """Return a record whose free text has only characters that ESR's files can carry."""
+    fitted = {
+        name: transliterate(columns[name], encoding).replace(delimiter, "-").strip()
+        for name in FREE_TEXT_COLUMNS
+        if name in columns
+    }
+    return {name: value for name, value in {**columns, **fitted}.items() if value}
 
 
 def reference(vpd: str, number: int) -> str:

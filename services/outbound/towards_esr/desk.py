@@ -130,7 +130,8 @@ _NOT_SO: Final[dict[Verdict, str]] = {
 }
 
 _OPEN: Final = text("""
-SELECT c.person_id, c.key, c.state, c.code, i.reference, i.change, i.sent_file, i.position
+SELECT c.person_id, c.key, c.state, c.code, i.reference, i.change, i.sent_file, i.position,
+    CASE WHEN c.state = 'unsendable' THEN c.fault_column ELSE '' END AS "column"
 FROM outbound.completions c LEFT JOIN LATERAL (SELECT n.reference, n.change, n.sent_file, n.position
     FROM outbound.items n WHERE (n.vpd, n.person_id, n.key) = (c.vpd, c.person_id, c.key)
     ORDER BY n.file_number DESC, n.position DESC LIMIT 1) i ON true

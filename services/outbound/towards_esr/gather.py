@@ -6,13 +6,20 @@ Memory grows with the bytes of the file only: completions are read in pages, and
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import datetime, timedelta
+from datetime import date, datetime, timedelta
 from typing import Any, Final
 
 import msgspec
 
 from services.outbound.towards_esr import outfiles, store
-from services.outbound.towards_esr.content import LOAD, WITHDRAW, completion_record, person_columns, reference
+from services.outbound.towards_esr.content import (
+    LOAD,
+    WITHDRAW,
+    completion_record,
+    fit_free_text,
+    person_columns,
+    reference,
+)
 from services.outbound.towards_esr.outfiles import OutFile, Record
 from services.outbound.towards_esr.rules import decide
 from services.outbound.towards_esr.store import Case
@@ -108,7 +115,7 @@ class Gatherer:
             if following.change:
                 if not self._has_room(case, following, found):
                     continue
-                record, following = self._make(case, following, following.change, found)
+                record, following = self._make(case, following, following.change, found, now.date())
             if case.barred and following.state == "withdrawn":
                 following = replace(following, code="O203")
             _tell(unit, self._trust.vpd, case, following)
@@ -124,7 +131,9 @@ class Gatherer:
             return False
         return True
 
-    def _make(self, case: Case, following: Next, change: Change, found: Gathered) -> tuple[Record | None, Next]:
+    def _make(
+        self, case: Case, following: Next, change: Change, found: Gathered, today: date
+    ) -> tuple[Record | None, Next]:
         """Make the record of a step, with its reference; or say that no file can carry it."""
         own = following.reference or reference(self._trust.vpd, found.reference + 1)
         record = _record(case, following, change, own)
@@ -133,9 +142,12 @@ class Gatherer:
         else:
             person = case.person or Person(person_id=case.person_id, state="unknown")
             columns = completion_record(self._trust.vpd, own, person, record.content, change, record.replaces)
+            columns = fit_free_text(columns, self._profile.encoding, self._profile.delimiter)
             faults = [one for one in check_fields(self._profile, LOAD, columns) if not one.warning]
             if faults:
-                return None, Next("unsendable", code=faults[0].code, waits_for="content")
+                tomorrow = today + timedelta(days=1)  # the profile may be corrected, which no event announces
+                code, column = faults[0].code, faults[0].column or ""
+                return None, Next("unsendable", code=code, waits_for="operator", look_on=tomorrow, fault_column=column)
         found.written += 1
         found.reference += not following.reference
         found.of_achievement[case.person_id, record.content.competence_id] += 1

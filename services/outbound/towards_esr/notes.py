@@ -117,7 +117,9 @@ ON CONFLICT (vpd, person_id, key) DO UPDATE SET look_on = excluded.look_on,
     state = CASE WHEN held.revision < excluded.revision AND held.state IN ('waiting', 'withdrawn', 'unsendable')
         THEN excluded.state ELSE held.state END,
     code = CASE WHEN held.revision < excluded.revision AND held.state IN ('waiting', 'withdrawn', 'unsendable')
-        THEN '' ELSE held.code END
+        THEN '' ELSE held.code END,
+    waits_for = CASE WHEN held.revision < excluded.revision AND held.state = 'unsendable'
+        THEN '' ELSE held.waits_for END
 WHERE held.revision < excluded.revision OR held.content_revision < excluded.content_revision
 """)
 

@@ -115,6 +115,7 @@ async def save(connection: AsyncConnection, vpd: str, decided: Sequence[tuple[Ca
             "state": ["written" if one.change else one.state for _, one in decided],
             "code": [one.code for _, one in decided],
             "waits_for": ["answer" if one.change else one.waits_for for _, one in decided],
+            "fault_column": [one.fault_column for _, one in decided],
             "look_on": [one.look_on for _, one in decided],
         },
     )
@@ -169,9 +170,11 @@ ORDER BY c.person_id, c.key
 
 _SAVE: Final = text(
     "UPDATE outbound.completions c SET state = t.state, code = t.code, waits_for = t.waits_for, look_on = t.look_on, "
-    "asked = false FROM unnest(CAST(:person_id AS text[]), CAST(:key AS text[]), CAST(:state AS text[]), "
-    "CAST(:code AS text[]), CAST(:waits_for AS text[]), CAST(:look_on AS date[])) "
-    "AS t(person_id, key, state, code, waits_for, look_on) "
+    "fault_column = t.fault_column, asked = false "
+    "FROM unnest(CAST(:person_id AS text[]), CAST(:key AS text[]), CAST(:state AS text[]), "
+    "CAST(:code AS text[]), CAST(:waits_for AS text[]), CAST(:look_on AS date[]), "
+    "CAST(:fault_column AS text[])) "
+    "AS t(person_id, key, state, code, waits_for, look_on, fault_column) "
     "WHERE (c.vpd, c.person_id, c.key) = (:vpd, t.person_id, t.key)"
 )
 

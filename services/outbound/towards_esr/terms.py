@@ -58,3 +58,5 @@ class Next:
     content: Content = NOTHING
     reference: str = ""
     replaces: str = ""
+    fault_column: str = ""
+    """The column of ESR's record that makes it unsendable."""

@@ -166,7 +166,7 @@ records:
     - employee_number X(30) C
     - title X(30) O
     - last_name X(150) M
-    - first_name X(150) M
+    - first_name X(150) O
     - middle_names X(150) O
     - maiden_name X(150) I
     - preferred_name X(150) O

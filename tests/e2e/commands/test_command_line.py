@@ -498,7 +498,7 @@ def _keys(value: Any, *, skip: bool = False) -> set[str]:
 
 DATA = {
     "trusts", "people", "accounts", "certifications", "evidence", "completions", "refused_by_esr", "decisions",
-    "events", "dead_letters", "reasons", "columns", "records_by_type", "faults_by_code",
+    "events", "dead_letters", "reasons", "columns", "records_by_type", "faults_by_code", "account_warnings",
 }  # fmt: skip
 """Objects whose keys are data."""
 

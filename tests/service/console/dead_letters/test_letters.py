@@ -239,7 +239,7 @@ async def test_a_record_that_fails_again_comes_back_open_with_its_new_code_and_i
 
 async def test_an_edit_that_makes_something_wrong_is_refused_and_names_columns_not_values(rig: Rig) -> None:
     [letter] = await rig.letters("A!")
-    for changes, code in (({"hire_date": "3 March"}, "R103"), ({"no_such": "x"}, "R108"), ({"first_name": ""}, "R101")):
+    for changes, code in (({"hire_date": "3 March"}, "R103"), ({"no_such": "x"}, "R108"), ({"last_name": ""}, "R101")):
         with pytest.raises(DeadLetterError) as refused:
             await rig.one.operator().edit(VPD, letter, changes, "a slip")
         assert code in str(refused.value)

@@ -227,6 +227,15 @@ async def test_overdue_items_are_asked_for_as_such(site: Web) -> None:
     assert REFERENCE not in await text_of(site, f"{HERE}/items?state=open")
 
 
+async def test_an_unsendable_completion_names_its_column_among_the_cases_and_on_the_persons_page(site: Web) -> None:
+    site.said["outbound/completion-cases"] = [UNSENT | {"code": "R106", "column": "last_name"}]
+    withheld = WAITING | {"withheld": {"code": "R106"}}
+    site.said[f"confirmations/completions/ledger?person_id={PERSON}"] = {"completions": [withheld], "next": ""}
+    for body in (await text_of(site, f"{HERE}/cases"), (await site.form(HERE, HERE, staff="20001234")).text):
+        assert ("<code>last_name</code>" in body, "Correct the value in the LMS" in body) == (True, True)
+        assert "replay" not in body
+
+
 async def test_cases_lead_to_their_life_or_where_nothing_was_sent_to_the_person(site: Web) -> None:
     site.said["outbound/completion-cases"] = [UNSENT] * 51
     body = await text_of(site, f"{HERE}/cases")

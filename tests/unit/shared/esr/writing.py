@@ -14,6 +14,7 @@ Fields = Mapping[str, str]
 
 
 PLAUSIBLE = {
+    "first_name": st.text("Fernë -", min_size=1, max_size=150).filter(str.strip),
     "contact_email": st.integers(0, 10**6).map("{}@trust.example".format),
     "office_email": st.integers(0, 10**6).map("{}@trust.example".format),
     "date_of_birth": st.dates(date(1900, 1, 1), date(1999, 12, 31)).map(date.isoformat),

@@ -105,6 +105,7 @@ async def _life(visit: Visit, status: int = 200, **said: Any) -> Response:  # no
 
 async def _lives(visit: Visit, found: list[Json], status: int, **said: Any) -> Response:  # noqa: ANN401 - for the template
     decisions = await asyncio.gather(*(decided_about(visit, one) for one in found))
+    columns = await _find_fault_columns(visit, found)
     about = {
         "problem": None,
         "done": "",
@@ -119,11 +120,25 @@ async def _lives(visit: Visit, found: list[Json], status: int, **said: Any) -> R
         status,
         trust=visit.trust,
         lives=[
-            {"said": one, "decisions": made, "offers": offers(one, made)}
+            {
+                "said": one,
+                "decisions": made,
+                "offers": offers(one, made),
+                "fault_column": columns.get((one["person_id"], one["key"])),
+            }
             for one, made in zip(found, decisions, strict=True)
         ],
         **(about | said),
     )
+
+
+async def _find_fault_columns(visit: Visit, completions: list[Json]) -> dict[tuple[str, str], str]:
+    """Return the column that makes a completion unsendable, by person and key. Only ``outbound`` knows it."""
+    columns: dict[tuple[str, str], str] = {}
+    for person_id in {completion["person_id"] for completion in completions if completion["withheld"]}:
+        cases = await ask_if(visit, "outbound", "completion-cases", person_id=person_id, key="", limit=LIVES)
+        columns |= {(case["person_id"], case["key"]): case.get("column", "") for case in cases or ()}
+    return columns
 
 
 async def decide(visit: Visit) -> Response:

@@ -1,0 +1,66 @@
+"""Substitutes for values that Totara or Moodle would refuse, so that nobody goes without an account. No I/O here.
+
+One set of rules serves every driver: a trust that changes its channel keeps its accounts as they are.
+"""
+
+import re
+from dataclasses import replace
+from typing import Final
+
+from services.outbound.lms.moodle.accounts.rules import LENGTHS, PROTECTED, is_email
+from services.outbound.lms.port import Account
+from services.outbound.wanted import NO_MAIL_DOMAIN
+from shared.codes import AccountCode
+from shared.saved.transliteration import transliterate
+
+NO_NAME: Final = "-"
+
+_NOT_IN_USERNAME: Final = re.compile(r"[^-._@a-z0-9]")
+_NOT_IN_NAME: Final = re.compile(r"[\x00-\x1f\x7f<>]")
+
+
+def substitute_refused_values(
+    wanted: Account, current: Account | None, preferred_name: str = ""
+) -> tuple[Account, list[AccountCode]]:
+    """Return the account as an LMS takes it, and a warning for each kind of substitute.
+
+    A value that the ``current`` account holds already stays: this LMS takes it, and its owner may log in with it.
+    """
+    warnings = set()
+    if not wanted.first_name.strip():
+        wanted = replace(wanted, first_name=preferred_name.strip() or NO_NAME)
+        warnings.add(AccountCode.A101)
+    changes = {}
+    for field, code, substitute in (
+        ("username", AccountCode.A102, _clean_username(wanted)),
+        ("first_name", AccountCode.A103, _clean_name(wanted.first_name, LENGTHS["first_name"])),
+        ("middle_names", AccountCode.A103, _clean_name(wanted.middle_names, LENGTHS["middle_names"])),
+        ("last_name", AccountCode.A103, _clean_name(wanted.last_name, LENGTHS["last_name"])),
+        ("email", AccountCode.A104, _clean_email(wanted)),
+    ):
+        value = getattr(wanted, field)
+        if substitute != value and (current is None or getattr(current, field) != value):
+            changes[field] = substitute
+            if substitute != value.lower():  # capitals make no other user name
+                warnings.add(code)
+    return replace(wanted, **changes) if changes else wanted, sorted(warnings)  # type: ignore[arg-type]
+
+
+def _clean_username(account: Account) -> str:
+    username = _NOT_IN_USERNAME.sub("", transliterate(account.username, "ascii").lower())
+    if username and len(username) <= LENGTHS["username"] and username not in PROTECTED:
+        return username
+    return account.idnumber.lower()
+
+
+def _clean_name(name: str, max_length: int) -> str:
+    if len(name) <= max_length and not _NOT_IN_NAME.search(name):
+        return name
+    return " ".join(_NOT_IN_NAME.sub(" ", name).split())[:max_length].rstrip() or NO_NAME
+
+
+def _clean_email(account: Account) -> str:
+    address = account.email.strip()
+    if is_email(address) and len(address) <= LENGTHS["email"]:
+        return account.email
+    return f"{account.idnumber}@{NO_MAIL_DOMAIN}"

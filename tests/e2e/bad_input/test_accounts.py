@@ -1,0 +1,82 @@
+"""People with a value that Totara and Moodle refuse get an account all the same, with a warning."""
+
+from contextlib import contextmanager
+
+import pytest
+
+from esrbridge.once import log_file
+from sandbox.moodle import http as moodle_http
+from sandbox.moodle.schema import TOKEN
+from sandbox.products import KNOWN, furnished_moodle, furnished_totara
+from sandbox.totara import http as totara_http
+from services.outbound.accounts import desk
+from tests.e2e import feed
+from tests.e2e.test_lms_products import FIRST, SECOND, VPD, employee, served
+from tests.e2e.trusts import later, open_trust
+
+
+@contextmanager
+def open_moodle(folder):
+    site = furnished_moodle(folder / "moodle.sqlite")
+    (folder / "token").write_text(TOKEN)
+    with served(moodle_http.create_app(site)) as url:
+        lms = {"driver": "moodle-rest", "url": url, "token_file": folder / "token", "moodle": {"known_user": KNOWN}}
+        yield lms, site.accounts
+
+
+@contextmanager
+def open_totara(folder):
+    site = furnished_totara(folder / "totara.sqlite")
+    (folder / "secret").write_text(site.settings.client_secret)
+    client = {"client_id": site.settings.client_id, "client_secret_file": folder / "secret"}
+    with served(totara_http.create_app(site)) as url:
+        yield {"driver": "totara-graphql", "url": url, "graphql": client}, site.users
+
+
+@contextmanager
+def open_hr_import(folder):
+    site = furnished_totara(folder / "totara.sqlite")
+    (folder / "site" / "csv" / "ready").mkdir(parents=True)
+
+    def import_users():
+        site.run_hr_import(folder / "site")
+        return site.users()
+
+    connection = {"path": folder / "site", "deliver_to": "csv/ready"}
+    frameworks = {"organisation_framework": "ORGS", "position_framework": "POSTS"}
+    yield {"driver": "totara-hr-import", "hr_import": {"connection": connection} | frameworks}, import_users
+
+
+@pytest.mark.parametrize("open_site", [open_totara, open_hr_import, open_moodle])
+async def test_an_odd_name_or_address_costs_nobody_their_account(tmp_path, open_site):
+    records = [
+        *employee(1, first_name="NONE"),
+        *employee(2, office_email="f.o'trial@trust.example"),
+        *employee(3, office_email="p3@trust"),
+        *employee(4, last_name="<Sampleton> " + "x" * 120),
+    ]
+    full_file = feed.feed(VPD, FIRST, 1, records, full=True).replace(b"NONE", b"")
+    with open_site(tmp_path) as (lms, list_users), log_file(tmp_path / "bridge"):
+
+        def find_values(person_id, *names):
+            (user,) = [user for user in list_users() if user["idnumber"] == f"{VPD}-{person_id}"]
+            return tuple(user[name] for name in names)
+
+        async with open_trust(tmp_path / "bridge", VPD, lms=lms, accounts={"username": "email"}) as trust:
+            trust.put(feed.name(VPD, FIRST, 1, full=True), full_file)
+            report = await trust.night()
+            assert (report["accounts"], report["dead_letters"]) == ({"permanent": 4}, {})
+            assert find_values(1, "firstname", "lastname") == ("-", "Sampleton")
+            assert find_values(2, "username", "email") == ("f.otrial@trust.example", "f.o'trial@trust.example")
+            assert find_values(3, "username", "email") == ("p3@trust", "999-3@no-mail.invalid")
+            assert find_values(4, "lastname") == ("Sampleton " + "x" * 90,)
+            assert report["account_warnings"] == {"A101": 1, "A102": 1, "A103": 1, "A104": 1}
+
+            later(trust, days=1)
+            trust.put(feed.name(VPD, SECOND, 2), feed.feed(VPD, SECOND, 2, [*employee(1), *employee(3)]))
+            report = await trust.night()
+            assert find_values(1, "firstname") + find_values(3, "email") == ("Staff", "p3@trust.example")
+            assert report["account_warnings"] == {"A102": 1, "A103": 1}
+            async with trust.bridge.readers["outbound"].trust(VPD) as connection:
+                listed = await desk.waiting(connection, VPD, warnings=True)
+            assert {account["person_id"]: account["warnings"] for account in listed} == {"2": ["A102"], "4": ["A103"]}

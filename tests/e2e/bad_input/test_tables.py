@@ -1,0 +1,201 @@
+"""Odd completions and lists of people through the whole embedded bridge, as far as ESR's file and the LMS."""
+
+import errno
+from datetime import date
+
+import pytest
+from sqlalchemy.exc import OperationalError
+
+from services.ingest.non_staff.files import NonStaffFiles
+from services.outbound.towards_esr.desk import open_cases
+from shared.answers.words import about
+from shared.errors import StorageUnavailableError
+from tests.e2e import feed, story
+from tests.e2e.trusts import LMS, act, later, open_trust, status
+
+DAY = date(2026, 3, 3)
+COMPETENCE, CERTIFICATION = "NHS|CSTF|Fire Safety - 2 Years|", "FIRE"
+DEFINITION = ("CDA", {"competence_id": "3100001", "competence_name": COMPETENCE, "date_from": "2020-01-01"})
+PEOPLE = "reference,kind,first_name,last_name,email,birth_date,start\n"
+IDRIS = "D-1,student,Idris,Exemplar,idris@home.example,,05/01/2026\n"
+ODILE = "D-1,volunteer,Odile,Fabricant,odile@home.example,,05/02/2026\n"
+
+
+@pytest.fixture
+async def trust(folder, vpds):
+    """A trust whose cut-off has passed, so that each night writes the completion file."""
+    mappings = [{"competence_id": "3100001", "certification": CERTIFICATION}]
+    async with open_trust(folder, next(vpds), mappings=mappings, completions={"cut_off": "18:00"}) as opened:
+        yield opened
+
+
+def put_staff(trust, *records):
+    content = feed.feed(trust.vpd, DAY, 1, [DEFINITION, *feed.staff([1, 2, 3, 4]), *records], full=True)
+    return trust.put(feed.name(trust.vpd, DAY, 1, full=True), content).name
+
+
+def put_completions(trust, *rows):
+    """Each row is person, completion date, expiry, course and method."""
+    lines = [f"C{row[0]},{trust.vpd}-{row[0]},{CERTIFICATION},{','.join(row[1:])}\n" for row in rows]
+    headings = "reference,user_idnumber,certification_idnumber,completed_at,expires_on,course_idnumber,method\n"
+    trust.put("completions.csv", "".join([headings, *lines]).encode())
+
+
+def put_list(trust, name, content):
+    path = trust.folder / trust.vpd / "from-trust" / name
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(content)
+
+
+async def send_completions(trust):
+    """Run two nights; return the report and the columns of each completion sent, by person."""
+    await trust.night()
+    later(trust, days=1)
+    report = await trust.night()
+    return report, {line[3]: line for file in trust.sent("CMP") for line in file if line[0] == "TCA"}
+
+
+def list_names(trust):
+    accounts = story.prepare_lms(trust.folder / LMS.format(vpd=trust.vpd), trust.vpd).accounts()
+    return [(account["firstname"], account["lastname"]) for account in accounts if "-N-" in account["idnumber"]]
+
+
+def list_attention_codes(report):
+    return [issue["code"] for issue in report["needs_somebody"]]
+
+
+def achievement(element_id, person_id, achieved, expires):
+    fields = {"person_id": person_id, "competency_element_id": element_id, "competency_type": "PERSONAL"}
+    names = {"competency_status": "ACHIEVED", "competency_name": COMPETENCE, "competence_id": "3100001"}
+    return "CMA", fields | names | {"date_from": achieved, "date_to": expires}
+
+
+# One file
+
+
+def fail_checks(monkeypatch, error):
+    def fail(*_):
+        raise error
+
+    monkeypatch.setattr(NonStaffFiles, "check", fail)
+
+
+async def test_a_file_whose_check_fails_unexpectedly_is_quarantined_alone_and_can_be_discarded(trust, monkeypatch):
+    fail_checks(monkeypatch, OverflowError("Sampleton"))
+    put_list(trust, "list.csv", PEOPLE + IDRIS)
+    full_file = put_staff(trust)
+    report = await trust.night()
+    assert (status(report, "list.csv"), status(report, full_file)) == (("quarantined", "F021"), ("complete", ""))
+    assert ("F021" in list_attention_codes(report), report["accounts"]) == (True, {"permanent": 4})
+    await act(trust, "discard", "list.csv")
+    report = await trust.night()
+    assert (status(report, "list.csv"), "F021" in list_attention_codes(report)) == (("discarded", "F021"), False)
+
+
+@pytest.mark.parametrize("outage", [OSError(errno.EIO, "I/O error"), OperationalError("", {}, ConnectionError())])
+async def test_an_outage_during_the_check_quarantines_nothing(trust, monkeypatch, outage):
+    put_list(trust, "list.csv", PEOPLE + IDRIS)
+    with monkeypatch.context() as patch:
+        fail_checks(patch, outage)
+        with pytest.raises((StorageUnavailableError, OperationalError)):
+            await trust.night()
+    assert status(await trust.night(), "list.csv") == ("complete", "")
+
+
+async def test_the_report_names_the_columns_that_were_ignored(trust):
+    put_list(trust, "list.csv", PEOPLE.replace("\n", ",Notes\n") + IDRIS.replace("\n", ",\n"))
+    (file,) = (await trust.night())["files"]
+    assert (file["status"], file["code"]) == ("complete", "")
+    assert [fault["text"] for fault in file["faults"]] == ["these columns are ignored: H ('Notes')"]
+
+
+# Completions
+
+
+async def test_course_and_method_reach_esr_in_characters_that_its_files_can_carry(trust):
+    put_staff(trust)
+    put_completions(
+        trust,
+        ("1", "01/03/2026", "", "Fire \u2013 Level 1", ""),
+        ("2", "01/03/2026", "", "F1", "Face\u2013to\u2013face"),
+        ("3", "01/03/2026", "", "Diogelwch T\u00e2n a D\u0175r", ""),
+        ("4", "01/03/2026", "", '"\u0141\u00f3d\u017a~1\n\u2026\U0001f525"', ""),
+    )
+    _, sent = await send_completions(trust)
+    assert {person: (line[17], line[15]) for person, line in sent.items()} == {
+        "1": ("Fire - Level 1", ""),
+        "2": ("F1", "Face-to-face"),
+        "3": ("Diogelwch T\u00e2n a Dwr", ""),
+        "4": ("L\u00f3dz-1 ...?", ""),
+    }
+
+
+async def test_a_completion_that_stays_unsendable_is_a_case_that_names_its_column(trust):
+    put_staff(trust)
+    put_completions(trust, ("1", "01/03/2026", "", "F" * 101, ""))
+    report, sent = await send_completions(trust)
+    assert (sent, report["completions"], "R102" in list_attention_codes(report)) == ({}, {"unsendable": 1}, True)
+    async with trust.bridge.readers["outbound"].trust(trust.vpd) as connection:
+        (case,) = await open_cases(connection, trust.vpd)
+    assert (case["state"], case["code"], case["column"]) == ("unsendable", "R102", "source_course")
+
+    put_completions(trust, ("1", "01/03/2026", "", "F1", ""))
+    report, sent = await send_completions(trust)
+    assert sent["1"][17] == "F1"
+    async with trust.bridge.readers["outbound"].trust(trust.vpd) as connection:
+        assert await open_cases(connection, trust.vpd) == []
+
+
+@pytest.mark.parametrize("code", ["R101", "R102", "R103", "R104", "R106", "R107", "R108"])
+def test_the_advice_on_an_unsendable_completion_is_not_to_replay_it(code):
+    assert "replay" not in about(code)["advice"]
+
+
+async def test_impossible_dates_stay_out_of_esr_and_a_future_date_in_esr_outranks_nothing(trust):
+    put_staff(
+        trust,
+        achievement("41", "4", "2052-06-01", "2054-06-01"),
+        achievement("31", "3", "2052-06-01", "2054-06-01"),
+        achievement("32", "3", "2026-01-05", "2028-01-05"),
+    )
+    put_completions(
+        trust,
+        ("1", "01/01/1970", "", "", ""),
+        ("2", "01/03/2026", "01/01/1970", "", ""),
+        ("3", "01/03/2062", "", "", ""),
+        ("4", "02/03/2026", "", "", ""),
+    )
+    report, sent = await send_completions(trust)
+    assert {person: line[12] for person, line in sent.items()} == {"4": "20260302"}
+    letters = sorted((letter["line"], letter["code"]) for letter in report["dead_letter_list"])
+    assert letters == [(2, "L110"), (3, "L110"), (4, "L110")]
+    certifications = str((await trust.held())["lms"])
+    assert ("2026-01-05" in certifications, "2052" in certifications) == (True, False)
+
+
+# References
+
+
+@pytest.mark.parametrize(
+    "lists",
+    [
+        [PEOPLE + IDRIS + ODILE],
+        [PEOPLE + IDRIS, PEOPLE + ODILE.replace("D-1", "d-1")],
+        [PEOPLE + IDRIS, "reference,action,kind,first_name,last_name,start\nD-1,remove,,Odile,Fabricant,\n"],
+    ],
+    ids=["in one file", "in two files", "in a removal"],
+)
+async def test_another_person_under_a_known_reference_is_a_dead_letter(trust, lists):
+    for number, content in enumerate(lists):
+        put_list(trust, f"list-{number}.csv", content)
+        report = await trust.night()
+    assert (report["dead_letters"], report["people"]) == ({"L202": 1}, {"non_staff": 1})
+    assert list_names(trust) == [("Idris", "Exemplar")]
+
+
+async def test_a_change_of_name_and_address_goes_through(trust):
+    put_list(trust, "list.csv", PEOPLE + IDRIS)
+    await trust.night()
+    put_list(trust, "married.csv", PEOPLE + "D-1,student,Idris,Fabricant,if@home.example,,05/01/2026\n")
+    assert (await trust.night())["dead_letters"] == {}
+    assert list_names(trust) == [("Idris", "Fabricant")]
