@@ -128,7 +128,9 @@ def _component(engine: AsyncEngine, broker: Broker, folder: Path) -> Component:
     clock = FixedClock(datetime(2026, 3, 2, 6))
     work = Work("ingest", engine, broker, clock)
     config = BridgeConfig(trusts=(TrustConfig(vpd=VPD),))
-    return ingest.build(Context(config, work, broker, clock, Reader(engine, "ingest"), folder, folder / "archive"))
+    return ingest.build(
+        Context(config, work, broker, clock, Reader(engine, "ingest"), folder, folder / "archive", embedded=True)
+    )
 
 
 async def measure(bench: Bench, messages: list[Message]) -> None:

@@ -10,6 +10,7 @@ from sqlalchemy import select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import ACTIONS
+from shared.credentials import describe_credential, get_credential
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +39,7 @@ async def write(connection: AsyncConnection, vpd: str, moment: datetime, deeds: 
             "before": [_json(deed.before) for _, deed in deeds],
             "after": [_json(deed.after) for _, deed in deeds],
         }
-        await connection.execute(_WRITE, {"vpd": vpd, "at": moment} | about)
+        await connection.execute(_WRITE, {"vpd": vpd, "at": moment, "credential": get_credential()} | about)
 
 
 async def read(
@@ -57,6 +58,7 @@ async def read(
             "letter": row.letter,
             "at": row.at.isoformat(),
             "who": row.who,
+            **describe_credential(row.credential),
             "action": row.action,
             "why": row.why,
             "columns": row.columns,
@@ -73,8 +75,8 @@ def _json(said: object) -> str:
 
 
 _WRITE: Final = text(
-    "INSERT INTO console.actions (vpd, at, letter, who, action, why, columns, operation, before, after) "
-    "SELECT :vpd, :at, t.letter, t.who, t.action, t.why, CAST(t.columns AS jsonb), t.operation, "
+    "INSERT INTO console.actions (vpd, at, credential, letter, who, action, why, columns, operation, before, after) "
+    "SELECT :vpd, :at, :credential, t.letter, t.who, t.action, t.why, CAST(t.columns AS jsonb), t.operation, "
     "CAST(t.before AS jsonb), CAST(t.after AS jsonb) FROM unnest(CAST(:letter AS text[]), CAST(:who AS text[]), "
     "CAST(:action AS text[]), CAST(:why AS text[]), CAST(:columns AS text[]), CAST(:operation AS bigint[]), "
     "CAST(:before AS text[]), CAST(:after AS text[])) WITH ORDINALITY "

@@ -13,6 +13,7 @@ from sqlalchemy.dialects.postgresql import JSONB
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import ACTIONS, DEEDS
+from shared.credentials import describe_credential
 from shared.db.engine import Reader
 
 Source = Literal["letters", "pages"]
@@ -64,13 +65,14 @@ async def read(
     """Return what was done, the newest first, from ``before`` on.
 
     Keys: ``at``, ``source``, ``number``, ``who``, ``deed``, ``about`` (a letter or whatever else it was done to),
-    ``plan`` (0: none), ``columns`` (names, never values), ``why``, ``before``, ``after``.
+    ``plan`` (0: none), ``columns`` (names, never values), ``why``, ``before``, ``after``, ``credential``,
+    ``self_declared``.
     """
     halves = [_half(source, vpd, asked, before, limit) for source in _HALVES if asked.source in (None, source)]
     found = union_all(*(half.subquery().select() for half in halves)).subquery()
     order = (found.c.at.desc(), found.c.source.desc(), found.c.number.desc())
     rows = await connection.execute(select(found).order_by(*order).limit(limit))
-    return [dict(row) for row in rows.mappings()]
+    return [dict(row) | describe_credential(row["credential"]) for row in rows.mappings()]
 
 
 async def everything(reader: Reader, vpd: str, asked: Asked) -> AsyncIterator[Sequence[dict[str, Any]]]:
@@ -100,6 +102,7 @@ _HALVES: Final[dict[Source, tuple[Any, Any]]] = {
             cast(literal("letters"), Text).label("source"),
             ACTIONS.c.id.label("number"),
             ACTIONS.c.who,
+            ACTIONS.c.credential,
             ACTIONS.c.action.label("deed"),
             ACTIONS.c.letter.label("about"),
             ACTIONS.c.operation.label("plan"),
@@ -116,6 +119,7 @@ _HALVES: Final[dict[Source, tuple[Any, Any]]] = {
             cast(literal("pages"), Text).label("source"),
             DEEDS.c.id.label("number"),
             DEEDS.c.who,
+            DEEDS.c.credential,
             DEEDS.c.deed,
             DEEDS.c.subject.label("about"),
             literal(0).label("plan"),

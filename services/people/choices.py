@@ -9,6 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.schema import ACTIONS, RESTRICTIONS
 from shared.config.people import PeopleSettings
+from shared.credentials import describe_credential
 
 
 async def applied(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, PeopleSettings]:
@@ -73,6 +74,7 @@ async def history(connection: AsyncConnection, vpd: str, actions: Iterable[str])
     query = select(ACTIONS).where(ACTIONS.c.vpd == vpd, ACTIONS.c.action.in_(list(actions))).order_by(ACTIONS.c.id)
     return [
         {"at": row.at.isoformat(), "action": row.action, "subject": row.subject, "who": row.who, "why": row.why}
+        | describe_credential(row.credential)
         for row in await connection.execute(query)
     ]
 

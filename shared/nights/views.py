@@ -5,6 +5,7 @@ from datetime import datetime
 from typing import Any
 
 from shared.clock import LONDON
+from shared.credentials import describe_credential
 from shared.nights.schedule import Step, is_late
 from shared.nights.store import PENDING, AnyRow
 
@@ -28,6 +29,7 @@ def entry(row: AnyRow, step: Step | None, now: datetime, asked: Iterable[AnyRow]
             {
                 "at": _local(one.asked_at),
                 "who": one.who,
+                **describe_credential(one.credential),
                 "why": one.why,
                 "ended_at": _local(one.ended_at),
                 "result": one.result,

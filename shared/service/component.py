@@ -1,7 +1,7 @@
 """What a service is made of, and what it is made from: the terms in which every ``main.py`` wires its parts."""
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cached_property
 from pathlib import Path
@@ -38,10 +38,10 @@ class Context:
     reader: Reader
     files: Path
     archive: Path
+    embedded: bool = field(kw_only=True)
+    """All services share one process, which works on a folder and ends when it is idle."""
     settle_seconds: float = 0.0
     claim_seconds: float = 15.0
-    embedded: bool = True
-    """All services share one process, which works on a folder and ends when it is idle."""
     every_record: bool = False
     """Each record travels by itself, also one that is known."""
     lanes: int = 1

@@ -11,13 +11,15 @@ import pytest
 from cryptography import x509
 
 from esrbridge.targets import remote
+from services.console.web.access.oidc import Provider
 from services.console.web.reads import over_http
 from services.outbound.lms.sandbox import SandboxDriver
-from shared.config.console import ServiceAddresses
+from shared.config.console import ConsoleSettings, ServiceAddresses, SignIn
 from shared.config.lms import LmsSettings
 from shared.errors import BridgeError, LmsUnavailableError
 from shared.lms.moodle.call import MoodleCall
 from shared.lms.totara.call import TotaraCall
+from shared.tracing.spans import Spans
 from tests.integration.transport.servers import LOOPBACK, Authority, make_authority
 from tests.support.waiting import TIMEOUT_SECONDS
 
@@ -108,3 +110,28 @@ async def test_own_authorities_are_trusted_beside_the_public_ones(variable, tmp_
             renewed.file.replace(own.file)
         async with lms(signer.certify(tmp_path / "lms.pem", LOOPBACK)) as (url, _):
             assert await ask(url) == 7
+
+
+async def test_the_identity_provider_is_checked_against_the_same_authorities(tmp_path, monkeypatch) -> None:
+    own = make_authority(tmp_path / "own")
+    async with lms(own.certify(tmp_path / "provider.pem", LOOPBACK)) as (url, received):
+        console = ConsoleSettings(address="https://bridge.example", sign_in=SignIn(issuer=url, client_id="bridge"))
+        provider = Provider(console, str, [])
+        with pytest.raises(BridgeError, match="certificate not trusted"):
+            await provider._ask("GET", f"{url}/json")
+        monkeypatch.setenv("ESRBRIDGE_CA_FILE", str(own.file))
+        with pytest.raises(BridgeError, match="answered 200"):
+            await provider._ask("GET", f"{url}/json")
+    assert len(received) == 1
+
+
+async def test_traces_reach_a_collector_with_a_certificate_of_our_own_authority(tmp_path, monkeypatch) -> None:
+    own = make_authority(tmp_path / "own")
+    monkeypatch.setenv("ESRBRIDGE_CA_FILE", str(own.file))
+    monkeypatch.setenv("REQUESTS_CA_BUNDLE", str(make_authority(tmp_path / "other").file))
+    async with lms(own.certify(tmp_path / "collector.pem", LOOPBACK)) as (url, received):
+        monkeypatch.setenv("OTEL_EXPORTER_OTLP_ENDPOINT", url)
+        spans = Spans("people")
+        spans.tell("json", f"00-{'1' * 32}-{'1' * 16}-01", 0, {}, first=True)
+        await asyncio.to_thread(spans.close)
+    assert received[0].startswith(b"POST /v1/traces")

@@ -10,6 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import MAPPING_ACTIONS, MAPPING_STATE, MAPPING_VERSIONS
 from shared.config.mappings import MappingSet, as_json
+from shared.credentials import describe_credential
 
 BRIDGE_YAML: Final = 0
 """The version of a trust that never applied one: what ``bridge.yaml`` says."""
@@ -129,6 +130,7 @@ async def history(connection: AsyncConnection, vpd: str, limit: int = 1000) -> l
             "action": row.action,
             "version": row.version,
             "who": row.who,
+            **describe_credential(row.credential),
             "why": row.why,
         }
         for row in await connection.execute(query.limit(limit))

@@ -1,7 +1,7 @@
 """How values are written on pages: numbers, days and moments as the NHS's content guide writes them."""
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from datetime import date, datetime
 from typing import Any, Final
 
@@ -9,6 +9,7 @@ from shared.accounting import WORDS
 from shared.answers import words as answer_words
 from shared.clock import LONDON
 from shared.codes import Code, CompletionCode, ConfirmationCode, LmsCode, MessageCode
+from shared.credentials import VIA_CONSOLE
 from shared.esr.faults import FileCode, RecordCode
 
 _KINDS: Final[tuple[type[Code], ...]] = (FileCode, RecordCode, LmsCode, MessageCode, ConfirmationCode, CompletionCode)
@@ -112,7 +113,16 @@ def coded(service: str, name: str, value: str) -> str:
 CODED: Final = frozenset({"code", "withheld_code", "reason"})
 """Names under which services keep codes."""
 
+
+def name_actor(entry: Mapping[str, Any]) -> str:
+    """Return who did something, marked if nobody verified the name."""
+    if entry.get("credential") == VIA_CONSOLE:
+        return f"{entry['who']} (via the console)"
+    return f"{entry['who']} (self-declared)" if entry.get("self_declared") else str(entry["who"])
+
+
 FILTERS: Final[dict[str, Callable[..., Any]]] = {
+    "actor": name_actor,
     "number": number,
     "day": day,
     "known_day": known_day,

@@ -14,6 +14,7 @@ from services.ingest.domain import FEED, snapshot_moment
 from services.ingest.schema import FILES, REQUESTS
 from services.ingest.store import lock_trust
 from shared import events
+from shared.credentials import describe_credential
 from shared.db.conditions import one_of
 from shared.db.unit import Work
 from shared.errors import BridgeError
@@ -126,6 +127,7 @@ async def listing(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]
             "file": row.name,
             "as_at": row.as_at.isoformat(),
             "who": row.who,
+            **describe_credential(row.credential),
             "why": row.why,
             "delivered": row.delivered_at is not None,
         }

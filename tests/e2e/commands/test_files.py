@@ -83,6 +83,8 @@ def test_a_held_file_says_what_can_be_done_and_is_applied_when_released(folder: 
             "file": asked["file"],
             "as_at": asked["as_at"],
             "who": told("requests", folder)[0]["who"],
+            "credential": "folder",
+            "self_declared": True,
             "why": "two days are missing",
             "delivered": True,
         }

@@ -29,6 +29,7 @@ from tests.service.transport.conftest import CLOCK, Open, config, names, put
 def context(service: str, engine: AsyncEngine, said: BridgeConfig, files: Path) -> Context:
     broker = MemoryBroker()
     return Context(
+        embedded=True,
         config=said,
         work=Work(service, engine, broker, CLOCK),
         broker=broker,

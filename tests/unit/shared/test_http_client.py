@@ -19,7 +19,7 @@ CONSTRUCTORS = {
     *("httpx2.create_ssl_context", "ssl.create_default_context", "ssl.SSLContext"),
 }
 FACTORIES = {"shared/http_client.py", "shared/tls.py", "shared/tracing/spans.py"}
-NOT_YET = {"services/console/notices/sending.py", "shared/db/address.py", "shared/saved/secrets.py"}
+NOT_YET = {"shared/saved/secrets.py"}
 
 
 @pytest.fixture(autouse=True)

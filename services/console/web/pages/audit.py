@@ -16,7 +16,19 @@ from services.console.web.site import Visit
 from shared.clock import LONDON
 
 PAGE: Final = 50
-COLUMNS: Final = ("at", "who", "deed", "about", "plan", "columns", "why", "before", "after")
+COLUMNS: Final = (
+    "at",
+    "who",
+    "deed",
+    "about",
+    "plan",
+    "columns",
+    "why",
+    "before",
+    "after",
+    "credential",
+    "self_declared",
+)
 
 
 async def listing(visit: Visit, wrong: tuple[str, str] | None = None) -> Response:
@@ -110,4 +122,6 @@ def _row(row: dict[str, Any]) -> list[Any]:
         row["why"],
         json.dumps(row["before"]) if row["before"] else "",
         json.dumps(row["after"]) if row["after"] else "",
+        row["credential"],
+        "" if not row["credential"] else "yes" if row["self_declared"] else "no",
     ]

@@ -119,6 +119,7 @@ async def test_one_letter_is_edited_with_its_history_sent_and_closed_and_opened_
         assert (await say(f"{LETTERS}/{other}/undo", json=BOB)).json()["state"] == "open"
         deeds = (await ask(f"{LETTERS}/audit", params={"letter": other})).json()
         assert [(deed["who"], deed["action"]) for deed in deeds] == [("ann", "discard"), ("bob", "undo")]
+        assert {(deed["credential"], deed["self_declared"]) for deed in deeds} == {("shared-token", True)}
 
 
 async def test_many_letters_are_assigned_held_linked_and_noted(serve: Serve, rows: Open) -> None:

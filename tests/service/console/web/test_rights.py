@@ -192,6 +192,7 @@ def guarded(site: Web) -> httpx2.AsyncClient:
             reader=site.site.reader,
             files=Path(),
             archive=Path(),
+            embedded=True,
         )
     )
     app = FastAPI()
