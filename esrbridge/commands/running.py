@@ -21,18 +21,24 @@ class ServiceName(StrEnum):
     console = "console"
 
 
-def migrate() -> None:
+def migrate(
+    take_over: Annotated[
+        bool, typer.Option("--take-over-roles", help="This database replaces the one that the roles belong to.")
+    ] = False,
+) -> None:
     """Make or update the database: a schema, a role and the tables of every service.
 
     Reads ESRBRIDGE_ADMIN_DATABASE_URL and one password per service, ESRBRIDGE_PEOPLE_PASSWORD and so on, each from the
-    environment or from a secret file of that name in lower case.
+    environment or from a secret file of that name in lower case. ESRBRIDGE_ROLE_PREFIX gives a second installation on
+    the same server roles of its own.
     """
-    from esrbridge.settings.passwords import service_passwords
+    from esrbridge.settings.passwords import read_roles, service_passwords
     from shared.db.migrate import migrate_at
 
     with failing():
         url, passwords = service_passwords(os.environ)
-    awaited(migrate_at(url, passwords))
+        roles = read_roles(os.environ)
+    awaited(migrate_at(url, passwords, roles, take_over=take_over))
     typer.echo("the database is up to date")
 
 

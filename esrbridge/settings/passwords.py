@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Final
 
 from shared.db.releases import SERVICES
+from shared.db.rights.roles import PREFIX_VARIABLE, Roles
 from shared.errors import ConfigurationError
 from shared.saved.secrets import read_key
 
@@ -35,6 +36,12 @@ def administrators_url(environment: Mapping[str, str]) -> str:
     if not url:
         raise ConfigurationError(f"not set, neither in the environment nor in {folder}: {ADMINISTRATORS_URL}")
     return url
+
+
+def read_roles(environment: Mapping[str, str]) -> Roles | None:
+    """Return the roles that ESRBRIDGE_ROLE_PREFIX names, found in the same way. Raises ConfigurationError."""
+    prefix = _secret(environment, _folder(environment), PREFIX_VARIABLE).strip()
+    return Roles(prefix) if prefix else None
 
 
 def _folder(environment: Mapping[str, str]) -> Path:

@@ -13,6 +13,7 @@ from sqlalchemy.event import listen
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_engine
 
 from shared.db.address import read_address
+from shared.db.rights.roles import DEFAULT_ROLES
 from shared.db.session import Session
 from shared.transient import sqlstate
 
@@ -29,6 +30,13 @@ dies within a second: a later transaction that waits makes this one last, too.""
 
 READ_ONLY: Final = "25006"
 """SQLSTATE of a change on a server that takes none."""
+
+_CONFINE: Final = text("""
+SELECT set_config('esrbridge.vpd', :vpd, true), set_config(
+    'role', coalesce(pg_get_userbyid(to_regrole(quote_ident(current_user || '_reader'))), :default_reader), true
+)
+""")
+"""Switches to the reader of the login, so services need no setting for the role prefix. An administrator has none."""
 
 
 def make_engine(
@@ -98,6 +106,5 @@ class Reader:
     async def trust(self, vpd: str) -> AsyncIterator[AsyncConnection]:
         """Yield a connection that sees the rows of trust ``vpd`` only, and can change nothing."""
         async with self._engine.begin() as connection:
-            await connection.execute(text(f"SET LOCAL ROLE esrbridge_{self._service}_reader"))
-            await connection.execute(text("SELECT set_config('esrbridge.vpd', :vpd, true)"), {"vpd": vpd})
+            await connection.execute(_CONFINE, {"vpd": vpd, "default_reader": DEFAULT_ROLES.reader(self._service)})
             yield connection

@@ -16,11 +16,11 @@ from sqlalchemy import Connection, MetaData, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
-from shared.db import rights
 from shared.db.engine import make_engine
 from shared.db.releases import HISTORIES, SERVICES, SETTINGS
-from shared.db.rights import login
-from shared.errors import DatabaseBusyError
+from shared.db.rights import grants
+from shared.db.rights.roles import DEFAULT_ROLES, Roles, claim_roles
+from shared.errors import ConfigurationError, DatabaseBusyError
 from shared.transient import reason, sqlstate
 
 __all__ = ["config_for", "login", "migrate", "migrate_at", "run_environment"]
@@ -34,6 +34,8 @@ PAUSE: Final = 1.0
 ATTEMPTS: Final = 400
 """How often it tries: about ten minutes."""
 
+_INSUFFICIENT_PRIVILEGE: Final = "42501"
+
 _LOCK: Final = 0x6573726272
 """Advisory lock: two hosts that migrate at once take turns."""
 
@@ -41,12 +43,24 @@ _LOCK: Final = 0x6573726272
 async def migrate(engine: AsyncEngine, passwords: Mapping[str, str], services: Sequence[str] = SERVICES) -> None:
     """Bring the database to this release. Safe to run again, and while the previous release is still running.
 
-    Raises DatabaseBusyError when somebody keeps a table for too long.
+    It uses the default roles without checking whose they are, so it is for copies on a server that is not shared; an
+    installation is migrated by ``migrate_at``. Raises DatabaseBusyError when somebody keeps a table for too long.
     """
     async with _turn(engine):
-        for service in services:
-            await _bring(engine, service, passwords[service])
-        await _bring_settings(engine)
+        await _migrate_schemas(engine, DEFAULT_ROLES, passwords, services)
+
+
+def login(service: str) -> str:
+    """Return the role that a service logs in with under the default prefix."""
+    return DEFAULT_ROLES.login(service)
+
+
+async def _migrate_schemas(
+    engine: AsyncEngine, roles: Roles, passwords: Mapping[str, str], services: Sequence[str]
+) -> None:
+    for service in services:
+        await _bring(engine, roles, service, passwords[service])
+    await _bring_settings(engine, roles)
 
 
 @asynccontextmanager
@@ -64,19 +78,19 @@ async def _turn(engine: AsyncEngine) -> AsyncIterator[None]:
             await holder.execute(text("SELECT pg_advisory_unlock(:lock)"), {"lock": _LOCK})
 
 
-async def _bring(engine: AsyncEngine, service: str, password: str) -> None:
+async def _bring(engine: AsyncEngine, roles: Roles, service: str, password: str) -> None:
     """Bring one schema to this release, each migration and the rights of each table in a transaction of its own."""
 
     async def prepare(connection: AsyncConnection) -> None:
         async with connection.begin():
-            await rights.prepare(connection, service, password)
+            await grants.prepare(connection, roles, service, password)
 
     async def upgrade(connection: AsyncConnection) -> None:
         await connection.run_sync(_upgrade, service)
 
     async def secure(connection: AsyncConnection) -> None:
         async with connection.begin():
-            lacking = await rights.missing(connection, service)
+            lacking = await grants.missing(connection, roles, service)
         for statements in lacking:
             async with connection.begin():
                 for statement in statements:
@@ -86,7 +100,7 @@ async def _bring(engine: AsyncEngine, service: str, password: str) -> None:
         await _patiently(engine, service, step)
 
 
-async def _bring_settings(engine: AsyncEngine) -> None:
+async def _bring_settings(engine: AsyncEngine, roles: Roles) -> None:
     """Bring the one schema that all services share to this release."""
 
     async def prepare(connection: AsyncConnection) -> None:
@@ -99,7 +113,7 @@ async def _bring_settings(engine: AsyncEngine) -> None:
 
     async def share(connection: AsyncConnection) -> None:
         async with connection.begin():
-            for statement in await rights.missing_to_share(connection, SETTINGS, SERVICES):
+            for statement in await grants.missing_to_share(connection, roles, SETTINGS, SERVICES):
                 await connection.execute(text(statement))
 
     for step in (prepare, upgrade, share):
@@ -169,10 +183,26 @@ def _upgrade(connection: Connection, schema: str) -> None:
     command.upgrade(config_for(schema, connection), "head")
 
 
-async def migrate_at(url: str, passwords: Mapping[str, str]) -> None:
-    """Run ``migrate`` with an administrator's login."""
+async def migrate_at(
+    url: str, passwords: Mapping[str, str], roles: Roles | None = None, *, take_over: bool = False
+) -> None:
+    """Migrate an installation with an administrator's login. Without ``roles`` it keeps those it has.
+
+    Raises ConfigurationError if the roles belong to another database, unless ``take_over``, or if the login lacks a
+    right; and DatabaseBusyError as ``migrate`` does.
+    """
     engine = make_engine(url, name="esrbridge-migrate", statement_seconds=None)
     try:
-        await migrate(engine, passwords)
+        async with _turn(engine):
+            async with engine.begin() as connection:
+                claimed = await claim_roles(connection, roles, take_over=take_over)
+            await _migrate_schemas(engine, claimed, passwords, SERVICES)
+    except DBAPIError as error:
+        if sqlstate(error) != _INSUFFICIENT_PRIVILEGE:
+            raise
+        raise ConfigurationError(
+            "PostgreSQL denied the migration a right. Its login needs CREATEROLE, and must own the database, the "
+            "tables and the services' roles; see 'Migration is denied' in docs/postgresql.md"
+        ) from None
     finally:
         await engine.dispose()

@@ -1,12 +1,7 @@
-"""The commands of ``docs/operating.md`` bring a dump back on a server that has never seen the bridge."""
+"""The commands of the manual bring a dump back on a server that has never seen the bridge."""
 
 import asyncio
-import os
-import re
 import shlex
-import subprocess
-import sys
-import textwrap
 from collections.abc import Awaitable, Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
@@ -16,14 +11,13 @@ import pytest
 from yarl import URL
 
 from esrbridge.local import postgres
-from esrbridge.local.wheel import programs_for
 from shared.db.releases import SERVICES
 from tests.e2e import story
 from tests.e2e.stack import Stack, running_stack
 from tests.support.brokers import start_broker
+from tests.support.manual import create_owned_database, read_commands, run_shell
 
 VPD = "901"
-MANUAL = (Path(__file__).parents[2] / "docs" / "operating.md").read_text("utf-8")
 
 
 @pytest.fixture(scope="module")
@@ -34,19 +28,6 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
         running_stack(folder("stack"), folder("cluster"), broker, [VPD]) as running,
     ):
         yield running
-
-
-def commands(heading: str) -> list[str]:
-    """Return the shell commands of each block below a heading of the manual."""
-    section = MANUAL.split(f"{heading}\n", 1)[1]
-    return [textwrap.dedent(one) for one in re.findall(r"^ *```sh\n(.*?)^ *```", section, re.MULTILINE | re.DOTALL)]
-
-
-def shell(said: str, folder: Path, **settings: str) -> None:
-    path = os.pathsep.join([str(programs_for(folder)), str(Path(sys.executable).parent), os.environ["PATH"]])
-    words = os.environ | {"PATH": path} | settings
-    done = subprocess.run(["bash", "-euc", said], check=False, cwd=folder, env=words, capture_output=True, text=True)
-    assert done.returncode == 0, done.stderr
 
 
 def rabbitmqctl(stack: Stack, said: str) -> None:
@@ -83,7 +64,7 @@ async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(st
     stack.start(f"lms-{VPD}")
     story.put(stack.folder, VPD, story.FULL, story.sample(VPD, story.FULL))
     await stack.until("the full file is complete", complete(stack, story.FULL))
-    shell(commands("## Backups, and after a loss")[0], tmp_path, ESRBRIDGE_ADMIN_DATABASE_URL=stack.database)
+    run_shell(read_commands("postgresql.md", "### Back up"), tmp_path, ESRBRIDGE_ADMIN_DATABASE_URL=stack.database)
 
     for name, content in story.files(VPD)[1:3]:
         story.put(stack.folder, VPD, name, content)
@@ -95,13 +76,14 @@ async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(st
 
     for service in SERVICES:
         await asyncio.to_thread(stack.kill, service)
-    empty, restore, *_ = commands("### After a restored database")
+    empty = read_commands("operating.md", "### After a restored database")
     await asyncio.to_thread(rabbitmqctl, stack, empty)
     with postgres(tmp_path / "new", prefer_wheel=True) as new:
-        server = new.url.rsplit("/", 1)[0]
         passwords = {f"ESRBRIDGE_{name.upper()}_PASSWORD": word for name, word in stack.passwords.items()}
-        admin = f"{server}/esrbridge"
-        shell(restore, tmp_path, SERVER=server, ESRBRIDGE_ADMIN_DATABASE_URL=admin, **passwords)
+        admin = create_owned_database(new.url, "esrbridge")
+        run_shell(
+            read_commands("postgresql.md", "### Restore"), tmp_path, ESRBRIDGE_ADMIN_DATABASE_URL=admin, **passwords
+        )
         stack.database = admin
         for service in SERVICES:
             stack.start(service)

@@ -32,7 +32,7 @@ END $$
 def tune_for_tests(url):
     """Drop two costs from a server of our own. Tests kill processes, never the machine, and have no real passwords."""
     password = make_url(url).password
-    _execute(
+    execute_sql(
         url,
         "ALTER SYSTEM SET fsync = off",
         # The default is 4,096 rounds of hashing for every connection.
@@ -61,7 +61,7 @@ def passwords():
 def migrated_template(postgres_url, passwords):
     """The name of the template database. It cannot be copied while anything is connected to it."""
     with _copied_database(postgres_url, "template1") as url:
-        run_in_thread(migrate_at(url, passwords))
+        run_in_thread(migrate_at(url, passwords, take_over=True))  # a killed run may have left its databases
         yield make_url(url).database
 
 
@@ -89,21 +89,21 @@ def shared_database(postgres_url, migrated_template):
 @pytest.fixture
 def module_database(shared_database):
     """The module's database with all rows deleted: cheaper than ``database``, for tests that change only rows."""
-    _execute(shared_database, _DELETE_ALL_ROWS)
+    execute_sql(shared_database, _DELETE_ALL_ROWS)
     return shared_database
 
 
 @contextmanager
 def _copied_database(server_url, template):
     name = f"esrbridge_test_{secrets.token_hex(6)}"
-    _execute(server_url, f"CREATE DATABASE {name} TEMPLATE {template}")
+    execute_sql(server_url, f"CREATE DATABASE {name} TEMPLATE {template}")
     try:
         yield make_url(server_url).set(database=name).render_as_string(hide_password=False)
     finally:
-        _execute(server_url, f"DROP DATABASE {name} WITH (FORCE)")
+        execute_sql(server_url, f"DROP DATABASE {name} WITH (FORCE)")
 
 
-def _execute(url, *statements):
+def execute_sql(url, *statements):
     async def execute_all():
         connection = await asyncpg.connect(url)
         try:

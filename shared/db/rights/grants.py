@@ -10,24 +10,13 @@ from typing import Any, Final
 from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-
-def login(service: str) -> str:
-    """Return the name of the role a service logs in with."""
-    return f"esrbridge_{service}"
+from shared.db.rights.roles import Roles, create_missing_roles
 
 
-def reader(service: str) -> str:
-    """Return the name of the role that its read APIs switch to."""
-    return f"{login(service)}_reader"
-
-
-async def prepare(connection: AsyncConnection, service: str, password: str) -> None:
+async def prepare(connection: AsyncConnection, roles: Roles, service: str, password: str) -> None:
     """Make roles and schema where they are missing, and set the login's password."""
-    role, reads = login(service), reader(service)
-    for name, options in ((reads, "NOLOGIN"), (role, "LOGIN")):
-        known = await connection.scalar(text("SELECT 1 FROM pg_roles WHERE rolname = :name"), {"name": name})
-        if not known:
-            await connection.execute(text(f"CREATE ROLE {name} {options} NOSUPERUSER NOBYPASSRLS NOINHERIT"))
+    role, reads = roles.login(service), roles.reader(service)
+    await create_missing_roles(connection, roles, service)
     quoted = await connection.scalar(text("SELECT quote_literal(CAST(:password AS text))"), {"password": password})
     await connection.exec_driver_sql(f"ALTER ROLE {role} PASSWORD {quoted}")
     if not await connection.scalar(text(f"SELECT pg_has_role('{role}', '{reads}', 'MEMBER')")):
@@ -39,23 +28,26 @@ async def prepare(connection: AsyncConnection, service: str, password: str) -> N
             await connection.execute(text(f"GRANT USAGE ON SCHEMA {service} TO {name}"))
 
 
-async def missing(connection: AsyncConnection, service: str) -> list[list[str]]:
+async def missing(connection: AsyncConnection, roles: Roles, service: str) -> list[list[str]]:
     """Return the statements that a service's schema lacks, a list for each table and sequence that lacks any.
 
     Every table of the schema is looked at, so that a new one cannot be forgotten.
     """
-    found = await connection.execute(_STATE, {"schema": service, "role": login(service), "reader": reader(service)})
-    return [statements for row in found if (statements := list(_of_one(service, row)))]
+    names = {"schema": service, "role": roles.login(service), "reader": roles.reader(service)}
+    found = await connection.execute(_STATE, names)
+    return [statements for row in found if (statements := list(_of_one(roles, service, row)))]
 
 
-async def missing_to_share(connection: AsyncConnection, schema: str, services: Sequence[str]) -> list[str]:
+async def missing_to_share(
+    connection: AsyncConnection, roles: Roles, schema: str, services: Sequence[str]
+) -> list[str]:
     """Return the statements that services lack to read and write all tables of a schema that they share."""
-    roles = [login(service) for service in services]
-    return list(await connection.scalars(_SHARED, {"schema": schema, "roles": roles}))
+    logins = [roles.login(service) for service in services]
+    return list(await connection.scalars(_SHARED, {"schema": schema, "roles": logins}))
 
 
-def _of_one(service: str, row: Row[*tuple[Any, ...]]) -> Iterator[str]:
-    name, role = f"{service}.{row.name}", login(service)
+def _of_one(roles: Roles, service: str, row: Row[*tuple[Any, ...]]) -> Iterator[str]:
+    name, role = f"{service}.{row.name}", roles.login(service)
     if row.is_sequence:
         if not row.usable:
             yield f"GRANT USAGE ON SEQUENCE {name} TO {role}"
@@ -63,7 +55,7 @@ def _of_one(service: str, row: Row[*tuple[Any, ...]]) -> Iterator[str]:
         if row.touched:
             yield f"REVOKE ALL ON {name} FROM {role}"
     else:
-        yield from _of_a_table(name, role, reader(service), row)
+        yield from _of_a_table(name, role, roles.reader(service), row)
 
 
 def _of_a_table(name: str, role: str, reads: str, row: Row[*tuple[Any, ...]]) -> Iterator[str]:
@@ -77,6 +69,8 @@ def _of_a_table(name: str, role: str, reads: str, row: Row[*tuple[Any, ...]]) ->
                 f"CREATE POLICY one_trust ON {name} FOR SELECT TO {reads} "
                 "USING (vpd = current_setting('esrbridge.vpd', true))"
             )
+        for policy in row.policies_of_others:  # the role prefix was changed
+            yield f"ALTER POLICY {policy} ON {name} TO {role if policy == 'work' else reads}"
         if not row.readable:
             yield f"GRANT SELECT ON {name} TO {reads}"
     if not row.workable:
@@ -88,6 +82,10 @@ SELECT c.relname AS name, c.relkind = 'S' AS is_sequence, c.relrowsecurity AS co
     EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attname = 'vpd' AND NOT a.attisdropped)
         AS of_trusts,
     ARRAY(SELECT CAST(p.polname AS text) FROM pg_policy p WHERE p.polrelid = c.oid) AS policies,
+    ARRAY(SELECT CAST(p.polname AS text) FROM pg_policy p WHERE p.polrelid = c.oid
+        AND p.polname IN ('work', 'one_trust') AND NOT EXISTS (
+            SELECT FROM pg_roles r WHERE r.oid = ANY(p.polroles) AND r.rolname IN (:role, :reader)
+        )) AS policies_of_others,
     c.relkind = 'S' AND has_sequence_privilege(:role, c.oid, 'USAGE') AS usable,
     c.relkind <> 'S' AND has_table_privilege(:reader, c.oid, 'SELECT') AS readable,
     c.relkind <> 'S' AND has_table_privilege(:role, c.oid, 'SELECT, INSERT, UPDATE, DELETE') AS touched,

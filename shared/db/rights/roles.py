@@ -1,0 +1,129 @@
+"""The names of an installation's roles, and which database they belong to.
+
+Roles belong to the whole server. Two databases that shared them would set each other's passwords and read each other's
+data, so each role's comment names its database.
+"""
+
+import re
+from dataclasses import dataclass
+from typing import Final
+
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from shared.db.releases import HISTORIES, SERVICES
+from shared.errors import ConfigurationError
+
+PREFIX_VARIABLE: Final = "ESRBRIDGE_ROLE_PREFIX"
+DEFAULT_PREFIX: Final = "esrbridge"
+
+_VALID_PREFIX: Final = re.compile(r"(?!pg(_|$))[a-z][a-z0-9_]{0,39}")
+"""Needs no quoting, and leaves room for ``_confirmations_reader`` in PostgreSQL's 63 bytes."""
+
+_COMMENT: Final = "ESR Bridge role of database "
+
+
+@dataclass(frozen=True, slots=True)
+class Roles:
+    """The roles that share a prefix."""
+
+    prefix: str = DEFAULT_PREFIX
+
+    def __post_init__(self) -> None:
+        if not _VALID_PREFIX.fullmatch(self.prefix):
+            raise ConfigurationError(
+                f"{PREFIX_VARIABLE} must be up to 40 lower-case letters, digits and underscores, "
+                "and begin with a letter but not with 'pg_'"
+            )
+
+    def login(self, service: str) -> str:
+        """Return the role that a service logs in with."""
+        return f"{self.prefix}_{service}"
+
+    def reader(self, service: str) -> str:
+        """Return the role that a service's read APIs switch to."""
+        return f"{self.login(service)}_reader"
+
+    @property
+    def names(self) -> list[str]:
+        """Every login and reader."""
+        return [name for service in SERVICES for name in (self.login(service), self.reader(service))]
+
+
+DEFAULT_ROLES: Final = Roles()
+
+
+async def create_missing_roles(connection: AsyncConnection, roles: Roles, service: str) -> None:
+    """Create a service's login and reader, unless they exist."""
+    for name, option in ((roles.reader(service), "NOLOGIN"), (roles.login(service), "LOGIN")):
+        if await connection.scalar(text("SELECT to_regrole(:name)"), {"name": name}) is None:
+            await connection.execute(text(f"CREATE ROLE {name} {option} NOSUPERUSER NOBYPASSRLS NOINHERIT"))
+
+
+async def claim_roles(connection: AsyncConnection, wanted: Roles | None, *, take_over: bool) -> Roles:
+    """Make the roles this database's own, and take its rights away from those of a former prefix.
+
+    Without ``wanted`` the database keeps the roles it has. Raises ConfigurationError, before changing anything, if the
+    roles belong to another database.
+    """
+    current = [Roles(prefix) for prefix in await connection.scalars(_PREFIXES) if _VALID_PREFIX.fullmatch(prefix)]
+    roles = wanted or next(iter(current), DEFAULT_ROLES)
+    database = str(await connection.scalar(text("SELECT current_database()")))
+    owner = await connection.scalar(_OWNER, {"names": roles.names, "comment": _COMMENT})
+    if owner not in (None, database) and not take_over:
+        raise ConfigurationError(
+            f"the roles {roles.prefix}_* belong to the database '{owner}' on this server; nothing was changed. "
+            f"For a second installation, set {PREFIX_VARIABLE} to a prefix of its own. "
+            f"If '{database}' replaces '{owner}', as after a restore, run `esrbridge migrate --take-over-roles`. "
+            "See docs/postgresql.md"
+        )
+    for service in SERVICES:
+        await create_missing_roles(connection, roles, service)
+    await _execute_each(connection, _SET_COMMENTS, names=roles.names, comment=_COMMENT + database)
+    for former in current:
+        if former != roles:
+            await _execute_each(connection, _REVOKE, names=former.names, schemas=list(HISTORIES))
+            await _execute_each(connection, _CLEAR_COMMENTS, names=former.names, comment=_COMMENT + database)
+    return roles
+
+
+async def _execute_each(connection: AsyncConnection, query: str, **parameters: object) -> None:
+    """Run the statements that a query returns."""
+    for statement in (await connection.scalars(text(query), parameters)).all():
+        await connection.exec_driver_sql(statement)
+
+
+_PREFIXES: Final = text("""
+SELECT DISTINCT left(role, -length(schemaname) - 1) FROM pg_policies, unnest(roles) AS role
+WHERE policyname = 'work' AND right(role, length(schemaname) + 1) = '_' || schemaname ORDER BY 1
+""")
+
+# Releases before the comments left none. Then, of the databases that grant the roles anything, the owner is the one
+# that they are logged in to, else the oldest. These catalogues cover the whole server, and anyone may read them.
+_OWNER: Final = text("""
+SELECT d.datname FROM pg_database d CROSS JOIN pg_roles r CROSS JOIN LATERAL (
+    SELECT coalesce(shobj_description(r.oid, 'pg_authid') = CAST(:comment AS text) || d.datname, false) AS is_named,
+        EXISTS (SELECT FROM pg_shdepend s WHERE s.dbid = d.oid AND s.refobjid = r.oid) AS has_grants,
+        EXISTS (SELECT FROM pg_stat_activity a WHERE a.datid = d.oid AND a.usesysid = r.oid) AS has_sessions
+) AS signs
+WHERE r.rolname = ANY(CAST(:names AS text[])) AND (is_named OR has_grants)
+ORDER BY is_named DESC, has_sessions DESC, d.oid LIMIT 1
+""")
+
+_OUR_ROLES: Final = "rolname = ANY(CAST(:names AS text[]))"
+
+_SET_COMMENTS: Final = f"""
+SELECT format('COMMENT ON ROLE %I IS %L', rolname, CAST(:comment AS text)) FROM pg_roles
+WHERE {_OUR_ROLES} AND shobj_description(oid, 'pg_authid') IS DISTINCT FROM :comment
+"""
+
+_CLEAR_COMMENTS: Final = f"""
+SELECT format('COMMENT ON ROLE %I IS NULL', rolname) FROM pg_roles
+WHERE {_OUR_ROLES} AND shobj_description(oid, 'pg_authid') = :comment
+"""
+
+_REVOKE: Final = f"""
+SELECT format('REVOKE ALL ON %s %I FROM %I', kind, nspname, rolname)
+FROM pg_roles, pg_namespace, unnest(ARRAY['ALL TABLES IN SCHEMA', 'ALL SEQUENCES IN SCHEMA', 'SCHEMA']) AS kind
+WHERE {_OUR_ROLES} AND nspname = ANY(CAST(:schemas AS text[]))
+"""
