@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 from esrbridge.folder import clock_at, the_one
 from esrbridge.tables import Answer, Tables, with_tables
 from esrbridge.targets.remote import ask, is_url
-from shared.credentials import FOLDER, use_credential
+from shared.service.credentials import FOLDER, use_credential
 
 if TYPE_CHECKING:  # reading it takes longer than most questions
     from esrbridge.embedded import Bridge

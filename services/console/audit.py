@@ -10,7 +10,7 @@ from sqlalchemy import select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import ACTIONS
-from shared.credentials import describe_credential, get_credential
+from shared.service.credentials import describe_credential, get_credential
 
 
 @dataclass(frozen=True, slots=True)

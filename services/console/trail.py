@@ -13,8 +13,8 @@ from sqlalchemy.dialects.postgresql import JSONB
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import ACTIONS, DEEDS
-from shared.credentials import describe_credential
 from shared.db.engine import Reader
+from shared.service.credentials import describe_credential
 
 Source = Literal["letters", "pages"]
 

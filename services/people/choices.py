@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.schema import ACTIONS, RESTRICTIONS
 from shared.config.people import PeopleSettings
-from shared.credentials import describe_credential
+from shared.service.credentials import describe_credential
 
 
 async def applied(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, PeopleSettings]:

@@ -23,7 +23,7 @@ from shared.config.console import ConsoleSettings
 from shared.config.lms import LmsSettings
 from shared.config.notices import Place, TimeOfDay
 from shared.config.people import PeopleSettings
-from shared.config.senders import Sender
+from shared.config.secret_file import Sender
 
 Vpd = Annotated[str, StringConstraints(pattern=r"^[0-9]{3,4}$")]
 """Virtual Private Database number of an employer: three digits in Generic Outbound files, up to four elsewhere."""

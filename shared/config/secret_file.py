@@ -1,10 +1,16 @@
-"""Secrets that stand in files beside ``bridge.yaml``."""
+"""Secrets that stand in files beside ``bridge.yaml``, among them the tokens of a trust's ``senders``."""
 
-from collections.abc import Callable
+from collections import defaultdict
+from collections.abc import Callable, Iterable
 from pathlib import Path
+from typing import Annotated, Final, Self
+
+from pydantic import BaseModel, ConfigDict, StringConstraints
 
 from shared.errors import ConfigurationError
 from shared.saved.secrets import read_secret
+
+MIN_TOKEN_CHARACTERS: Final = 20
 
 
 def secret(vpd: str, path: Path | None) -> Callable[[], str]:
@@ -19,3 +25,53 @@ def secret(vpd: str, path: Path | None) -> Callable[[], str]:
             raise ConfigurationError(f"trust {vpd}: {error.sentence}") from None
 
     return read
+
+
+class Sender(BaseModel):
+    """A sender token. To rotate it, list the new one beside it until the sender has changed over."""
+
+    model_config = ConfigDict(extra="forbid", frozen=True)
+
+    name: Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9-]{0,60}$")]
+    """What the audit and the log call the token."""
+    token_file: Path
+
+    def beside(self, folder: Path) -> Self:
+        """Return the settings with a relative path read from ``folder``."""
+        return self.model_copy(update={"token_file": folder / self.token_file})
+
+    def read_token(self) -> str:
+        """Return the token. Raises ConfigurationError when it cannot be read or is unfit."""
+        token = read_secret(self.token_file)
+        if len(token) < MIN_TOKEN_CHARACTERS:
+            raise ConfigurationError(f"{self.token_file} holds fewer than {MIN_TOKEN_CHARACTERS} characters")
+        if not (token.isascii() and token.isprintable()):
+            raise ConfigurationError(f"{self.token_file} holds characters that an HTTP header cannot carry; use ASCII")
+        return token
+
+
+def read_sender_tokens(
+    senders: Iterable[tuple[str, Sender]], shared_token: str = ""
+) -> tuple[dict[str, tuple[str, Sender]], list[tuple[str, Sender, str]]]:
+    """Return the usable tokens, each with its VPD and sender, and the other senders, each with its VPD and problem.
+
+    A token that two trusts list is usable for neither: a copied trust file must not open one trust to another.
+    """
+    owners: dict[str, list[tuple[str, Sender]]] = defaultdict(list)
+    problems = []
+    for vpd, sender in senders:
+        try:
+            owners[sender.read_token()].append((vpd, sender))
+        except ConfigurationError as error:
+            problems.append((vpd, sender, error.sentence))
+    usable = {}
+    for token, listed in owners.items():
+        if token == shared_token:
+            problem = "holds the services' shared token, which opens every trust"
+        elif len({vpd for vpd, _ in listed}) > 1:
+            problem = "holds a token that another trust lists too; it is refused for both"
+        else:
+            usable[token] = listed[0]
+            continue
+        problems += [(vpd, sender, f"{sender.token_file} {problem}") for vpd, sender in listed]
+    return usable, problems

@@ -21,7 +21,7 @@ from sqlalchemy import (
 )
 from sqlalchemy.dialects.postgresql import INT4MULTIRANGE, JSONB
 
-from shared.credentials import get_credential
+from shared.service.credentials import get_credential
 
 
 def outbox(metadata: MetaData) -> Table:

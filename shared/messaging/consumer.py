@@ -170,7 +170,7 @@ class Consumer:
                 if not error.retryable:
                     raise
                 lane.end(error.code)
-                log.warning("consumer waits", queue=self.queue, code=error.code)
+                log.warning("consumer waits", queue=self.queue, code=error.code, error=error.sentence)
                 await delays.wait()
 
     async def _consume(self, subscription: Subscription, lane: Progress, delays: "_Delays") -> None:

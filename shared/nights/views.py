@@ -5,9 +5,9 @@ from datetime import datetime
 from typing import Any
 
 from shared.clock import LONDON
-from shared.credentials import describe_credential
 from shared.nights.schedule import Step, is_late
 from shared.nights.store import PENDING, AnyRow
+from shared.service.credentials import describe_credential
 
 
 def entry(row: AnyRow, step: Step | None, now: datetime, asked: Iterable[AnyRow]) -> dict[str, Any]:

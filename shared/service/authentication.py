@@ -9,8 +9,8 @@ from fastapi import Depends, HTTPException, Request
 from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
 
 from shared.config import TrustConfig
-from shared.config.senders import read_sender_tokens
-from shared.credentials import RELAY_HEADER, SHARED_TOKEN, VIA_CONSOLE, use_credential
+from shared.config.secret_file import read_sender_tokens
+from shared.service.credentials import RELAY_HEADER, SHARED_TOKEN, VIA_CONSOLE, use_credential
 
 Bearer = Annotated[HTTPAuthorizationCredentials | None, Depends(HTTPBearer(auto_error=False))]
 Guard = Callable[[Request, HTTPAuthorizationCredentials | None], AsyncIterator[None]]

@@ -171,7 +171,7 @@ class Loops:
                 progress.end(code)
                 self._component.work.metrics.job_failures.labels(self._component.name, job.name).inc()
                 if is_transient(error):
-                    log.warning("job waits", job=job.name, code=code, reason=said_of(error))
+                    log.warning("job waits", job=job.name, code=code, error=said_of(error))
                 else:
                     log.exception("job failed", job=job.name, code=code)
                 await asyncio.sleep(self._every)

@@ -28,6 +28,7 @@ from shared.service.web import Waking, make_face
 from shared.settings.first import refuse_the_hopeless
 from shared.settings.follower import FileFollower, Fixed
 from shared.telemetry import configure_logging
+from shared.tls import describe_failure, find_verification_error
 from shared.tracing.tracer import TRACER
 from shared.transient import code_of, is_transient, reason, sqlstate
 
@@ -141,7 +142,7 @@ async def _wait_for_backends(context: Context) -> None:
             if hopeless or asyncio.get_running_loop().time() > deadline:
                 log.exception("cannot start", code=_first_cause(error))
                 raise
-            log.warning("waiting for database and broker", code=code_of(error), error=type(error).__name__)
+            log.warning("waiting for database and broker", code=code_of(error), error=describe_failure(error))
             await asyncio.sleep(1)
         else:
             return
@@ -149,6 +150,8 @@ async def _wait_for_backends(context: Context) -> None:
 
 def _first_cause(error: BaseException) -> str:
     """Name the class of what began it: "DBAPIError" tells an operator nothing, "InvalidPasswordError" does."""
+    if find_verification_error(error):
+        return describe_failure(error)
     while error.__cause__ is not None:
         error = error.__cause__
     return type(error).__name__

@@ -8,7 +8,7 @@ from pathlib import Path
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.connections import Connection
 from shared.config.reading import TrustSection
-from shared.config.senders import Sender, read_sender_tokens
+from shared.config.secret_file import Sender, read_sender_tokens
 from shared.errors import ConfigurationError
 from shared.saved.secrets import read_secret
 from shared.tls import create_ssl_context

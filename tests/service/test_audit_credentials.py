@@ -8,7 +8,7 @@ import pytest
 
 from services.console.web.reads import Reads
 from shared.config import BridgeConfig
-from shared.credentials import SHARED_TOKEN, SIGN_IN, use_credential
+from shared.service.credentials import SHARED_TOKEN, SIGN_IN, use_credential
 from tests.service.console.web.rig import web
 from tests.service.harness import TOKEN, bearer, running
 from tests.support.cli import run_cli

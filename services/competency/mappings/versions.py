@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import MAPPING_ACTIONS, MAPPING_STATE, MAPPING_VERSIONS
 from shared.config.mappings import MappingSet, as_json
-from shared.credentials import describe_credential
+from shared.service.credentials import describe_credential
 
 BRIDGE_YAML: Final = 0
 """The version of a trust that never applied one: what ``bridge.yaml`` says."""

@@ -11,9 +11,9 @@ from urllib.parse import quote
 import httpx2
 
 from shared.config.console import ServiceAddresses
-from shared.credentials import get_relay_headers
 from shared.errors import BridgeError
 from shared.http_client import create_internal_client
+from shared.service.credentials import get_relay_headers
 from shared.tls import describe_failure
 
 SECONDS: Final = 10.0

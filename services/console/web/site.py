@@ -23,10 +23,10 @@ from services.console.web.access.sessions import Session, Sessions, hashed
 from services.console.web.reads import Reads
 from shared.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
-from shared.credentials import SIGN_IN, use_credential
 from shared.db.engine import Reader
 from shared.db.unit import Work
 from shared.saved.text import NotTextError
+from shared.service.credentials import SIGN_IN, use_credential
 
 LONGEST_FORM: Final = 64 * 1024
 MOST_FIELDS: Final = 1000

@@ -9,8 +9,8 @@ from shared.accounting import WORDS
 from shared.answers import words as answer_words
 from shared.clock import LONDON
 from shared.codes import Code, CompletionCode, ConfirmationCode, LmsCode, MessageCode
-from shared.credentials import VIA_CONSOLE
 from shared.esr.faults import FileCode, RecordCode
+from shared.service.credentials import VIA_CONSOLE
 
 _KINDS: Final[tuple[type[Code], ...]] = (FileCode, RecordCode, LmsCode, MessageCode, ConfirmationCode, CompletionCode)
 _SHORT: Final = frozenset({"esr", "lms", "url", "vpd"})

@@ -19,12 +19,12 @@ from services.ingest.store import Arrival
 from services.ingest.towards_esr import store as answers_store
 from shared.accounting import Fate, LineFate
 from shared.config import BridgeConfig
-from shared.credentials import get_credential
 from shared.db.engine import Reader
 from shared.db.ledger import Ledger
 from shared.db.unit import Work
 from shared.lms.files import FIELDS, MANDATORY, WITHDRAWN, non_staff_profile, own_profile, read_completions
 from shared.service.component import Context
+from shared.service.credentials import get_credential
 
 LONGEST_BODY: Final = 10 * 1024 * 1024
 """Bytes of a request."""

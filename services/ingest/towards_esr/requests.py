@@ -14,7 +14,6 @@ from services.ingest.domain import FEED, snapshot_moment
 from services.ingest.schema import FILES, REQUESTS
 from services.ingest.store import lock_trust
 from shared import events
-from shared.credentials import describe_credential
 from shared.db.conditions import one_of
 from shared.db.unit import Work
 from shared.errors import BridgeError
@@ -23,6 +22,7 @@ from shared.esr.profile import Profile
 from shared.esr.specification.layout import Kind
 from shared.esr.writer import REQUEST_NUMBER, write_file
 from shared.files import put_file
+from shared.service.credentials import describe_credential
 
 log = structlog.get_logger(__name__)
 

@@ -59,7 +59,7 @@ async def start(visit: Visit) -> Response:
     try:
         answer = RedirectResponse(await site.provider.start(begun), 303)
     except ProviderUnavailableError as error:
-        log.warning("sign-in", code=error.code)
+        log.warning("sign-in", code=error.code, error=error.sentence)
         return _form(visit, 503, "The identity provider does not answer. Try again in a moment.")
     site.keep(answer, "sign-in", cookie, seconds=600)
     return answer
@@ -79,7 +79,7 @@ async def callback(visit: Visit) -> Response:
         again = "You could not be signed in. Sign in again, or ask whoever runs the bridge."
         return _form(visit, 403, LEFT_OUT if isinstance(error, GroupsLeftOutError) else again)
     except ProviderUnavailableError as error:
-        log.warning("sign-in", code=error.code)
+        log.warning("sign-in", code=error.code, error=error.sentence)
         return _form(visit, 503, "The identity provider does not answer. Try again in a moment.")
     if not caller.trusts:
         await site.sessions.write_down(NO_TRUST, caller.who, "sign-in refused", why="no role at any trust")
@@ -99,7 +99,7 @@ async def sign_out(visit: Visit) -> Response:
         try:
             target = await site.provider.sign_out() or target
         except ProviderUnavailableError as error:
-            log.warning("sign-out", code=error.code)
+            log.warning("sign-out", code=error.code, error=error.sentence)
     answer = RedirectResponse(target, 303)
     site.drop(answer, "session")
     return answer
