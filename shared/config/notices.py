@@ -1,6 +1,7 @@
 """Notification settings in ``bridge.yaml``: ``notify`` of a trust or of the console, and ``console.mail``."""
 
 import hashlib
+import os
 from pathlib import Path
 from typing import Annotated, Literal, Self
 
@@ -54,8 +55,11 @@ class Place(_Section):
     @property
     def key(self) -> str:
         """What the place is known by, so that it is not told twice. Settings may name a place in another order."""
-        said = "\n".join([*sorted(self.mail), str(self.address_file or ""), self.webhook or ""])
-        return hashlib.sha256(said.encode()).hexdigest()[:16]
+        # A folder may be named by a relative path in one run and an absolute one in the next. Links stay unresolved:
+        # Kubernetes points them elsewhere whenever a Secret changes.
+        address_file = os.path.abspath(self.address_file) if self.address_file else ""  # noqa: PTH100
+        identity = "\n".join([*sorted(self.mail), address_file, self.webhook or ""])
+        return hashlib.sha256(identity.encode()).hexdigest()[:16]
 
     def beside(self, folder: Path) -> Self:
         """Return the settings with relative paths read from ``folder``."""

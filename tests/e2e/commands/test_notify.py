@@ -47,6 +47,15 @@ def test_once_sends_the_summary_and_alerts_and_repeats_nothing(tmp_path):
         assert "A file was refused as a whole" in alert.get_content()
 
 
+def test_once_repeats_nothing_when_the_folder_is_named_another_way(tmp_path, monkeypatch):
+    with run_receiver() as receiver, keep_database_running(tmp_path):
+        write_settings(tmp_path, [{"address_file": "chat"}], chat=f"json://{receiver.host}/")
+        monkeypatch.chdir(tmp_path)
+        for folder in (tmp_path, "."):
+            run_cli("once", folder, "--now", "2026-03-02T08:00", code=None)
+    assert len(receiver.requests) == 1
+
+
 def test_notify_test_works_on_a_folder(tmp_path):
     with run_mail_server() as mailbox, keep_database_running(tmp_path):
         write_settings(tmp_path, [{"mail": [TEAM]}], {"mail": mailbox.settings, "notify": [{"mail": [HOST]}]})
