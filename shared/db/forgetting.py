@@ -29,7 +29,10 @@ async def forget(engine: AsyncEngine, vpd: str) -> Rows:
             raise ConfigurationError(
                 f"trust {vpd} is still served: take it out of bridge.yaml, and try again when services have taken it up"
             )
-    return await _in_every_table(engine, vpd, _remove)
+    removed = await _in_every_table(engine, vpd, _remove)
+    async with engine.begin() as connection:  # purging confirms that the trust was meant to leave
+        await connection.execute(text("DELETE FROM settings.removals WHERE part = :vpd"), {"vpd": vpd})
+    return removed
 
 
 async def _in_every_table(

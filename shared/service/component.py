@@ -50,6 +50,8 @@ class Context:
     """The token that services show each other."""
     faults: Callable[[], Mapping[str, Sequence[str]]] = dict
     """What is wrong with settings, which keeps the former ones in force: by trust."""
+    removals: Callable[[], Mapping[str, datetime]] = dict
+    """When trusts were removed from the settings."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -82,6 +82,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
         api_token=settings.api_token,
         lanes=LANES,
         faults=lambda: follower.faults,
+        removals=lambda: follower.removals,
     )
 
     def show(component: Component, loops: Loops) -> None:

@@ -7,8 +7,9 @@ takes messages asks before each batch: so what a sender did under newer settings
 
 import asyncio
 from collections.abc import Mapping, Sequence
+from datetime import datetime
 from pathlib import Path
-from typing import Final, Protocol
+from typing import Protocol
 
 import structlog
 from sqlalchemy.ext.asyncio import AsyncEngine
@@ -18,11 +19,9 @@ from shared.config.reading import read_settings
 from shared.errors import ConfigurationError
 from shared.settings import store
 from shared.settings.parts import Parts, config_of, parts_of
+from shared.settings.syncing import ConfigSynchroniser
 from shared.settings.watching import Marks, marks_of, secret_files
 from shared.transient import code_of, is_transient
-
-LEAD: Final = 3
-"""New settings come into force after so many looks: each process has seen by then that they will."""
 
 log = structlog.get_logger(__name__)
 
@@ -36,6 +35,8 @@ class Follower(Protocol):
     config: BridgeConfig
     faults: Mapping[str, Sequence[str]]
     """What is wrong with what the files say now, by part: a trust's VPD, ``console``, or ``files``."""
+    removals: Mapping[str, datetime]
+    """When each trust was removed that has neither returned nor been purged."""
 
     async def begin(self) -> None:
         """Take up what is in force. Raises ConfigurationError when there is nothing to work by."""
@@ -58,6 +59,7 @@ class Fixed:
     def __init__(self, config: BridgeConfig) -> None:
         self.config = config
         self.faults: Mapping[str, Sequence[str]] = {}
+        self.removals: Mapping[str, datetime] = {}
 
     async def begin(self) -> None:
         """There is nothing to take up."""
@@ -80,10 +82,12 @@ class FileFollower:
         """``every``: seconds between two looks."""
         self.config = BridgeConfig()
         self.faults: Mapping[str, Sequence[str]] = {}
+        self.removals: Mapping[str, datetime] = {}
         self._path = path
         self._engine = engine
         self._asking = engine.execution_options(isolation_level="AUTOCOMMIT")  # one way there and back
         self._every = every
+        self._synchroniser = ConfigSynchroniser(engine, every)
         self._revision = 0
         self._files: frozenset[Path] = frozenset((path,))
         self._read: Marks = {}
@@ -94,7 +98,7 @@ class FileFollower:
 
     async def begin(self) -> None:
         """Enter what the files say, and take up what is in force."""
-        await self._enter(await asyncio.to_thread(self._look_into_files))
+        await self._synchroniser.enter(await asyncio.to_thread(self._look_into_files))
         stands = await self._standing()
         if not stands.revision:
             raise ConfigurationError("; ".join(fault for faults in stands.faults.values() for fault in faults))
@@ -130,9 +134,11 @@ class FileFollower:
         """Enter what has changed in the files and come to rest, and return how the settings stand."""
         marks = await asyncio.to_thread(marks_of, self._files)
         if marks == self._seen != self._read:
-            await self._enter(await asyncio.to_thread(self._look_into_files))
+            await self._synchroniser.enter(await asyncio.to_thread(self._look_into_files))
         self._seen = marks
-        return await self._standing()
+        snapshot = await self._standing()
+        await self._synchroniser.renew(snapshot)
+        return snapshot
 
     async def _pause(self, seconds: float) -> None:
         try:
@@ -152,19 +158,10 @@ class FileFollower:
                 return parts
             self._files = parts.files
 
-    async def _enter(self, parts: Parts) -> None:
-        async with self._engine.begin() as connection:
-            changed = await store.enter(connection, parts, LEAD * self._every)
-        for part in parts.parts:
-            if part.faults:
-                log.warning("settings cannot be used", vpd=part.name, lines=[fault.line for fault in part.faults])
-        if changed:
-            log.info("settings entered", count=changed)
-
     async def _standing(self) -> store.Standing:
         async with self._asking.connect() as connection:
             stands = await store.standing(connection)
-        self.faults = stands.faults
+        self.faults, self.removals = stands.faults, stands.removals
         return stands
 
     async def _take(self, revision: int) -> None:

@@ -1,5 +1,6 @@
 """What the files say, cut into parts that stand by themselves: each trust with its profiles, and the console."""
 
+import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -31,6 +32,8 @@ class Part:
     faults: tuple[Fault, ...] = ()
     known: bool = True
     """Whether it is known which trust it is about."""
+    likely_vpd: str = ""
+    """Where it is not known: the trust that the file's name suggests."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +85,7 @@ def _trust(section: TrustSection, folder: Path, files: set[Path]) -> Part:
     place = ".".join(map(str, section.place))
     name = section.vpd if section.trust or section.vpd.isdecimal() else f"{section.file.name} {place}".strip()
     if section.trust is None:
-        return Part(name, None, section.faults, known=section.vpd.isdecimal())
+        return Part(name, None, section.faults, known=section.vpd.isdecimal(), likely_vpd=_guess_vpd(section.file))
     kept: dict[str, str] = {}
     beside = section.trust.beside(folder)
     for key, said, path, check in _profiles(section.trust, beside):
@@ -105,6 +108,11 @@ def _trust(section: TrustSection, folder: Path, files: set[Path]) -> Part:
     return Part(
         name, {"trust": section.trust.model_dump(mode="json", by_alias=True, exclude_unset=True), "files": kept}
     )
+
+
+def _guess_vpd(file: Path) -> str:
+    match = re.search(r"(?<![0-9])[0-9]{3,4}(?![0-9])", file.stem)
+    return match.group() if match else ""
 
 
 Check = Callable[[str], object]

@@ -28,3 +28,20 @@ FAULTS: Final = Table(
     Column("since", DateTime(timezone=True), nullable=False),
 )
 """Parts that stay as they were, because what the files say of them cannot be used."""
+
+LEASES: Final = Table(
+    "leases",
+    METADATA,
+    Column("part", Text, primary_key=True),
+    Column("revision", BigInteger, primary_key=True, comment="0: the lease is on the part's faults"),
+    Column("expires_at", DateTime(timezone=True), nullable=False),
+)
+"""Revisions that the files of a running process agree with."""
+
+REMOVALS: Final = Table(
+    "removals",
+    METADATA,
+    Column("part", Text, primary_key=True),
+    Column("removed_at", DateTime(timezone=True), nullable=False),
+)
+"""Trusts that were removed from the configuration, until they return or their data is purged."""

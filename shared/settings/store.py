@@ -1,14 +1,22 @@
 """The SQL of settings: what was taken up when, what is in force, and what cannot be used."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import Any, Final
 
 import msgspec
-from sqlalchemy import text
+from sqlalchemy import delete, func, insert, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from shared.settings.parts import Parts
+from shared.settings.merging import StoredPart, Value
+from shared.settings.schema import REMOVALS
+
+Lease = tuple[str, int]
+"""A part and its revision."""
+
+FAULT_LEASE: Final = 0
+"""In place of a revision: the process's files still have the part's errors."""
 
 _LOCK: Final = 0x7365747469
 """Advisory lock: processes that see a change at once enter it once."""
@@ -24,12 +32,15 @@ class Standing:
     """Seconds until the next comes into force; None when none is to come."""
     faults: Mapping[str, Sequence[str]]
     """What is wrong with what the files say, by part."""
+    removals: Mapping[str, datetime]
+    """When each removed trust was removed."""
 
 
 async def standing(connection: AsyncConnection) -> Standing:
     """Return how the settings stand."""
     row = (await connection.execute(_STANDING)).one()
-    return Standing(row.revision, row.due, row.faults)
+    removals = {vpd: datetime.fromtimestamp(seconds, UTC) for vpd, seconds in row.removals.items()}
+    return Standing(row.revision, row.due, row.faults, removals)
 
 
 async def newest(connection: AsyncConnection) -> int:
@@ -44,36 +55,41 @@ async def held(connection: AsyncConnection, revision: int) -> tuple[dict[str, An
     return present, {row.part: row.said for row in rows if not row.present}
 
 
-async def enter(connection: AsyncConnection, parts: Parts, lead: float) -> int:
-    """Enter what differs from what was said last, to come into force in ``lead`` seconds; return how many parts did.
-
-    A part that cannot be used stays as it is, and why is noted. The very first settings are in force at once.
-    """
+async def lock_parts(connection: AsyncConnection) -> dict[str, StoredPart]:
+    """Return the newest revision of each part. No other process adds one until the transaction ends."""
     await connection.execute(text("SELECT pg_advisory_xact_lock(:lock)"), {"lock": _LOCK})
-    last = {row.part: row.said for row in await connection.execute(_LAST)}
-    said = {part.name: part.said for part in parts.parts if part.said is not None}
-    changed = {name: one for name, one in said.items() if last.get(name) != one}
-    if parts.whole:
-        named = {part.name for part in parts.parts}
-        changed |= {name: None for name, one in last.items() if one is not None and name not in named}
-    if changed:
-        rows = sorted(changed.items())
-        columns = {"part": [name for name, _ in rows], "said": [_json(one) for _, one in rows]}
-        await connection.execute(_ENTER, columns | {"lead": lead if last else 0.0})
-    faults = {part.name: [str(fault) for fault in part.faults] for part in parts.parts if part.faults}
-    if parts.faults:
-        faults[FILES] = [str(fault) for fault in parts.faults]
-    await connection.execute(_HEAL, {"part": list(faults)})
+    return {row.part: StoredPart(row.revision, row.said, row.leased) for row in await connection.execute(_LAST)}
+
+
+async def was_stored(connection: AsyncConnection, part: str, value: Value) -> bool:
+    """Whether any revision of a part has this value."""
+    return bool(await connection.scalar(_WAS_STORED, {"part": part, "said": _json(value)}))
+
+
+async def add_revisions(connection: AsyncConnection, changes: Mapping[str, Value], lead_seconds: float) -> None:
+    """Store values that become active after ``lead_seconds``, and note which trusts they remove."""
+    names = sorted(changes)
+    columns = {"part": names, "said": [_json(changes[name]) for name in names]}
+    await connection.execute(_ENTER, columns | {"lead": lead_seconds})
+    await connection.execute(delete(REMOVALS).where(REMOVALS.c.part.in_(names)))
+    if removed := [{"part": name} for name in names if changes[name] is None]:
+        await connection.execute(insert(REMOVALS).values(removed_at=func.now()), removed)
+
+
+async def save_faults(
+    connection: AsyncConnection, faults: Mapping[str, Sequence[str]], fixed: Collection[str], *, prune: bool
+) -> None:
+    """Store errors by part and delete those that were ``fixed``. ``prune``: also those that no process has any more."""
+    await connection.execute(_HEAL, {"part": list(faults), "fixed": list(fixed), "prune": prune})
     if faults:
-        told = sorted(faults.items())
-        await connection.execute(
-            _BLAME, {"part": [name for name, _ in told], "faults": [_json(one) for _, one in told]}
-        )
-    return len(changed)
+        names = sorted(faults)
+        await connection.execute(_BLAME, {"part": names, "faults": [_json(faults[name]) for name in names]})
 
 
-FILES: Final = "files"
-"""Stands for what is wrong beyond the parts."""
+async def renew_leases(connection: AsyncConnection, leases: Sequence[Lease], seconds: float) -> None:
+    """Extend leases, except those that another process has just extended."""
+    columns = {"part": [part for part, _ in leases], "revision": [revision for _, revision in leases]}
+    await connection.execute(_RENEW, columns | {"seconds": seconds})
 
 
 def _json(said: Any) -> str | None:  # noqa: ANN401 - JSON
@@ -90,10 +106,32 @@ _STANDING: Final = text(
     f"SELECT COALESCE(({_IN_FORCE}), 0) AS revision, "
     "CAST((SELECT extract(epoch FROM min(starts_at) - now()) FROM settings.revisions WHERE starts_at > now()) "
     "AS float8) AS due, "
-    "COALESCE((SELECT jsonb_object_agg(part, faults) FROM settings.faults), '{}') AS faults"
+    "COALESCE((SELECT jsonb_object_agg(part, faults) FROM settings.faults), '{}') AS faults, "
+    "COALESCE((SELECT jsonb_object_agg(part, extract(epoch FROM removed_at)) FROM settings.removals), '{}') AS removals"
 )
 
-_LAST: Final = text("SELECT DISTINCT ON (part) part, said FROM settings.revisions ORDER BY part, revision DESC")
+_LEASED: Final = (
+    "EXISTS (SELECT FROM settings.leases l WHERE (l.part, l.revision) = ({part}, {revision}) "
+    "AND l.expires_at > clock_timestamp())"
+)
+
+_LAST: Final = text(
+    f"SELECT r.*, {_LEASED.format(part='r.part', revision='r.revision')} AS leased FROM "
+    "(SELECT DISTINCT ON (part) part, revision, said FROM settings.revisions ORDER BY part, revision DESC) r"
+)
+
+_WAS_STORED: Final = text(
+    "SELECT EXISTS (SELECT FROM settings.revisions WHERE part = :part AND said = CAST(CAST(:said AS text) AS jsonb))"
+)
+
+_RENEW: Final = text(
+    "INSERT INTO settings.leases (part, revision, expires_at) "
+    "SELECT t.part, t.revision, clock_timestamp() + make_interval(secs => :seconds) "
+    "FROM unnest(CAST(:part AS text[]), CAST(:revision AS bigint[])) AS t(part, revision) "
+    "WHERE NOT EXISTS (SELECT FROM settings.leases l WHERE (l.part, l.revision) = (t.part, t.revision) "
+    "AND l.expires_at > now() + make_interval(secs => :seconds) * 0.8) ORDER BY 1, 2 "
+    "ON CONFLICT (part, revision) DO UPDATE SET expires_at = excluded.expires_at"
+)
 
 _HELD: Final = text(
     "SELECT n.part, n.said IS NOT NULL AS present, COALESCE(n.said, (SELECT o.said FROM settings.revisions o WHERE "
@@ -109,7 +147,11 @@ _ENTER: Final = text(
 )
 """Never before what was entered earlier: revisions come into force in their order."""
 
-_HEAL: Final = text("DELETE FROM settings.faults WHERE part <> ALL(CAST(:part AS text[]))")
+_HEAL: Final = text(
+    "DELETE FROM settings.faults f WHERE f.part <> ALL(CAST(:part AS text[])) "
+    "AND (f.part = ANY(CAST(:fixed AS text[])) "
+    f"OR CAST(:prune AS boolean) AND NOT {_LEASED.format(part='f.part', revision=FAULT_LEASE)})"
+)
 
 _BLAME: Final = text(
     "INSERT INTO settings.faults AS held (part, faults, since) SELECT t.part, CAST(t.faults AS jsonb), now() "

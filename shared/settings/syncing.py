@@ -1,0 +1,110 @@
+"""Keeps the stored configuration in step with one process's files; ``merging`` has the rules."""
+
+import time
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+import structlog
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
+
+from shared.settings import merging, store
+from shared.settings.merging import StoredPart, Value
+from shared.settings.parts import Parts
+
+LEAD_POLLS: Final = 3
+"""A new configuration becomes active after this many polls, so that every process has seen it coming."""
+
+LEASE_POLLS: Final = 10
+MIN_LEASE_SECONDS: Final = 10.0
+"""However often a process polls, a busy machine must not make its leases lapse."""
+
+RENEWALS_PER_LEASE: Final = 3
+
+log = structlog.get_logger(__name__)
+
+
+class ConfigSynchroniser:
+    """Stores what a process's files say, renews its leases, and restores what a departed process had replaced."""
+
+    def __init__(self, engine: AsyncEngine, poll_seconds: float) -> None:
+        self._engine = engine
+        self._poll_seconds = poll_seconds
+        self._lease_seconds = max(LEASE_POLLS * poll_seconds, MIN_LEASE_SECONDS)
+        self._parts: Parts | None = None
+        self._faults: Mapping[str, Sequence[str]] = {}
+        self._leases: list[store.Lease] = []
+        self._agreed_revision: int | None = None
+        """The newest revision at the last comparison, if the files agreed with all of it."""
+        self._renewed_at: float | None = None
+        self._trust_leases_at = 0.0
+
+    async def enter(self, parts: Parts) -> None:
+        """Store what the files say, at the start and after they have changed."""
+        await self._merge(parts)
+        for part in parts.parts:
+            if part.faults:
+                log.warning("settings cannot be used", vpd=part.name, lines=[fault.line for fault in part.faults])
+
+    async def renew(self, snapshot: store.Standing) -> None:
+        """Renew the leases if that is due. Compare again only if the stored configuration differs from the files."""
+        if self._parts is None or time.monotonic() < (self._renewed_at or 0) + self._lease_seconds / RENEWALS_PER_LEASE:
+            return
+        if snapshot.revision != self._agreed_revision or snapshot.faults != self._faults:
+            await self._merge(self._parts)
+            return
+        async with self._engine.connect() as connection:
+            await connection.execution_options(isolation_level="AUTOCOMMIT")
+            await store.renew_leases(connection, self._leases, self._lease_seconds)
+        self._note_renewal()
+
+    async def _merge(self, parts: Parts) -> None:
+        async with self._engine.begin() as connection:
+            stored = await store.lock_parts(connection)
+            values = merging.list_values(parts, stored)
+            differences = merging.find_differences(values, stored)
+            changes = await self._choose_changes(connection, differences, stored)
+            if changes:
+                await store.add_revisions(connection, changes, LEAD_POLLS * self._poll_seconds if stored else 0.0)
+                stored = await store.lock_parts(connection)
+            faults = merging.attribute_faults(parts, stored)
+            fixed = self._faults.keys() - faults.keys()
+            await store.save_faults(connection, faults, fixed, prune=self._trusts_leases())
+            overruled = differences.keys() - changes.keys()
+            leases = [(name, stored[name].revision) for name in values if name not in overruled]
+            leases += [(name, store.FAULT_LEASE) for name in faults]
+            await store.renew_leases(connection, leases, self._lease_seconds)
+        if changes:
+            log.info("settings entered", count=len(changes))
+        if overruled and parts is not self._parts:
+            log.warning("configuration files are older than those of running services", count=len(overruled))
+        newest = max((part.revision for part in stored.values()), default=0)
+        self._parts, self._faults, self._leases = parts, faults, leases
+        self._agreed_revision = None if overruled else newest
+        self._note_renewal()
+
+    async def _choose_changes(
+        self, connection: AsyncConnection, differences: Mapping[str, Value], stored: Mapping[str, StoredPart]
+    ) -> dict[str, Value]:
+        previous = merging.list_values(self._parts, stored) if self._parts else differences
+        return {
+            name: value
+            for name, value in differences.items()
+            if merging.may_replace(
+                stored.get(name),
+                edited=name not in previous or previous[name] != value,
+                stored_before=value is None or await store.was_stored(connection, name, value),
+                trusts_leases=self._trusts_leases(),
+            )
+        }
+
+    def _trusts_leases(self) -> bool:
+        """After a gap in our own renewals, others may have had one too: they get a lease's time to come back."""
+        now = time.monotonic()
+        interrupted = self._renewed_at is not None and now - self._renewed_at > self._lease_seconds
+        return not interrupted and now >= self._trust_leases_at
+
+    def _note_renewal(self) -> None:
+        now = time.monotonic()
+        if self._renewed_at is not None and now - self._renewed_at > self._lease_seconds:
+            self._trust_leases_at = now + self._lease_seconds
+        self._renewed_at = now
