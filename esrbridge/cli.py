@@ -11,6 +11,7 @@ from typer.main import get_command, get_group
 COMMANDS: Final = {
     "once": "folders",
     "status": "folders",
+    "acknowledge": "attention",
     "validate": "folders",
     "check": "checking",
     "simulate": "folders",

@@ -13,6 +13,7 @@ from esrbridge.folder import CONFIG, NOW, alone, clock_at, log_file
 from esrbridge.lms import embedded_site
 from esrbridge.notifications import create_notice_desk
 from esrbridge.progress import progress_bars
+from esrbridge.reports.needs import record_issues
 from esrbridge.reports.report import collect
 from esrbridge.writing import wait_for_writers
 from services.console.notices.recipients import list_channels
@@ -29,6 +30,7 @@ async def run_once(folder: Path, now: datetime | None, screen: Console, *, bars:
     async def work(bridge: Bridge) -> dict[str, Any]:
         with progress_bars(screen, shown=bars) as on_progress:
             await bridge.until_idle(on_progress)
+        await record_issues(bridge)
         if list_channels(bridge.config):
             await create_notice_desk(bridge).run_one_shot()
         return await collect(bridge)

@@ -3,7 +3,9 @@ groups:
   - name: esrbridge-attention
     rules:
       - alert: FileLate
-        expr: max by (vpd) (esrbridge_attention{what="file-late"}) > 0
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="file-late"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 5m
         labels:
           severity: warning
@@ -12,7 +14,9 @@ groups:
           description: "Ask ESR's service desk for it."
           runbook_url: docs/operating.md#the-file-calendar
       - alert: FeedSilent
-        expr: max by (vpd) (esrbridge_attention{what="feed-silent"}) > 0
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="feed-silent"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 5m
         labels:
           severity: critical
@@ -21,7 +25,9 @@ groups:
           description: "Check that the bridge gets at ESR's files; then ask ESR's service desk."
           runbook_url: docs/operating.md#the-file-calendar
       - alert: FileHeld
-        expr: max by (vpd, code) (esrbridge_attention{what="file-held"}) > 0
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="file-held"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 2h
         labels:
           severity: warning
@@ -30,7 +36,9 @@ groups:
           description: "Get the file that is missing, or decide on this one."
           runbook_url: docs/operating.md#files-that-wait-for-somebody
       - alert: FilesHeldForADay
-        expr: max by (vpd) (esrbridge_attention_seconds{what="file-held"}) > 86400
+        expr: >-
+          max by (vpd) (esrbridge_attention_seconds{what="file-held"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 86400
         for: 5m
         labels:
           severity: critical
@@ -39,7 +47,9 @@ groups:
           description: "Get the file that is missing, or decide on this one."
           runbook_url: docs/operating.md#files-that-wait-for-somebody
       - alert: FileRefused
-        expr: max by (vpd, code) (esrbridge_attention{what="file-quarantined"}) > 0
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="file-quarantined"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 5m
         labels:
           severity: warning
@@ -48,7 +58,9 @@ groups:
           description: "Correct the profile and check the file again, or have its sender correct it."
           runbook_url: docs/operating.md#files-that-wait-for-somebody
       - alert: FileStuck
-        expr: max by (vpd) (esrbridge_attention{what="file-stuck"}) > 0
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="file-stuck"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 10m
         labels:
           severity: critical
@@ -57,7 +69,9 @@ groups:
           description: "See what the services wait for; when they wait for nothing, have the trust told again."
           runbook_url: docs/operating.md#a-file-stands-still
       - alert: FileLost
-        expr: max by (vpd) (esrbridge_attention{what="file-lost"}) > 0
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="file-lost"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 5m
         labels:
           severity: warning
@@ -67,7 +81,9 @@ groups:
           runbook_url: docs/operating.md#after-a-lost-disk
       # A site that is tried again counts as there while it is tried.
       - alert: LmsWaits
-        expr: max by (vpd, code) (max_over_time(esrbridge_attention{what="lms-waits"}[15m])) > 0
+        expr: >-
+          max by (vpd, code) (max_over_time(esrbridge_attention{what="lms-waits"}[15m])
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 30m
         labels:
           severity: warning
@@ -76,7 +92,9 @@ groups:
           description: "Put right what the code names."
           runbook_url: docs/operating.md#when-the-lms-waits
       - alert: LmsShutForADay
-        expr: max by (vpd) (max_over_time(esrbridge_attention{what="lms-waits"}[15m])) > 0
+        expr: >-
+          max by (vpd) (max_over_time(esrbridge_attention{what="lms-waits"}[15m])
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 1d
         labels:
           severity: critical
@@ -85,7 +103,9 @@ groups:
           description: "Put right what the code names."
           runbook_url: docs/operating.md#when-the-lms-waits
       - alert: SuspensionsWait
-        expr: max by (vpd) (esrbridge_attention{what="suspensions"}) > 0
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="suspensions"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 15m
         labels:
           severity: warning
@@ -94,7 +114,9 @@ groups:
           description: "Ask the personnel office whether these people have left; then release or refuse."
           runbook_url: docs/operating.md#many-accounts-are-to-be-closed-in-one-day
       - alert: MatchesWait
-        expr: max by (vpd) (esrbridge_attention{what="matches"}) > 0
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="matches"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 1h
         labels:
           severity: warning
@@ -103,7 +125,9 @@ groups:
           description: "Say whether it is theirs."
           runbook_url: docs/operating.md#decisions-that-wait-for-somebody
       - alert: AccountsMissing
-        expr: max by (vpd) (esrbridge_attention{what="accounts-missing"}) > 0
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="accounts-missing"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 1h
         labels:
           severity: warning
@@ -112,7 +136,9 @@ groups:
           description: "See why the LMS did not make it."
           runbook_url: docs/operating.md#people-have-no-account
       - alert: AccountsRefused
-        expr: max by (vpd, code) (esrbridge_attention{what="accounts-refused"}) > 0
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="accounts-refused"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 1h
         labels:
           severity: warning
@@ -121,7 +147,9 @@ groups:
           description: "Correct what the code names."
           runbook_url: docs/operating.md#decisions-that-wait-for-somebody
       - alert: LearningRefused
-        expr: max by (vpd, code) (esrbridge_attention{what="learning-refused"}) > 0
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="learning-refused"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 1h
         labels:
           severity: warning
@@ -130,16 +158,20 @@ groups:
           description: "Correct what the code names."
           runbook_url: docs/operating.md#decisions-that-wait-for-somebody
       - alert: CompletionsNeedSomebody
-        expr: max by (vpd, code) (esrbridge_attention{what="completions"}) > 0
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="completions"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 1h
         labels:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: completions that ESR does not hold: {{ $value }} ({{ $labels.code }})"
-          description: "See the case, ask ESR's service desk, and have it sent again when the cause is mended."
+          description: "Correct what the case's code names, then send it again or give it up."
           runbook_url: docs/operating.md#esr-does-not-hold-what-was-sent-to-it
       - alert: ReplaysWait
-        expr: max by (vpd, code) (esrbridge_attention{what="replays"}) > 0
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="replays"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 1h
         labels:
           severity: warning
@@ -148,7 +180,9 @@ groups:
           description: "Approve it; or mend the cause and resume it."
           runbook_url: docs/operating.md#many-records-failed-for-one-reason
       - alert: DuplicatesSuspected
-        expr: max by (vpd) (esrbridge_attention{what="duplicates"}) > 0
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="duplicates"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 1h
         labels:
           severity: warning
@@ -157,7 +191,9 @@ groups:
           description: "Say whether they are, and have it put right in ESR."
           runbook_url: docs/operating.md#decisions-that-wait-for-somebody
       - alert: RestrictionNotApplied
-        expr: max by (vpd) (esrbridge_attention{what="restriction"}) > 0
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="restriction"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 1h
         labels:
           severity: warning
@@ -166,7 +202,9 @@ groups:
           description: "See whom it concerns, and apply it."
           runbook_url: docs/operating.md#decisions-that-wait-for-somebody
       - alert: TrustRemoved
-        expr: max by (vpd) (esrbridge_attention{what="trust-removed"}) > 0
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="trust-removed"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 5m
         labels:
           severity: critical
@@ -175,7 +213,9 @@ groups:
           description: "Put it back, or acknowledge that it has left."
           runbook_url: docs/operating.md#changing-the-settings-of-trusts
       - alert: NotificationsFailing
-        expr: max by (vpd, code) (esrbridge_attention{what="notifications-failing"}) > 0
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="notifications-failing"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 15m
         labels:
           severity: warning
@@ -183,3 +223,69 @@ groups:
           summary: "Trust {{ $labels.vpd }}: notification channels that fail: {{ $value }} ({{ $labels.code }})"
           description: "Correct the recipient or the channel's settings, then run `esrbridge notify test`."
           runbook_url: docs/notices.md#a-channel-fails
+      - alert: FullFileNeeded
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="full-file-needed"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: discarded files that no full file replaces: {{ $value }}"
+          description: "Request a full file from ESR."
+          runbook_url: docs/attention.md#a-discarded-file-is-not-replaced
+      - alert: JobsRefused
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="jobs-refused"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: job assignments, organisations and positions that the LMS refused: {{ $value }} ({{ $labels.code }})"
+          description: "Correct what the code names."
+          runbook_url: docs/operating.md#decisions-that-wait-for-somebody
+      - alert: NothingMapped
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="nothing-mapped"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: training arrives, but nothing is mapped"
+          description: "Map competences to certifications."
+          runbook_url: docs/mapping.md#from-nothing-to-an-applied-mapping
+      - alert: MappingDraftWaits
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="mapping-draft"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1d
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: a draft of the mappings awaits approval"
+          description: "Preview it, then apply or discard it."
+          runbook_url: docs/mapping.md#in-the-browser
+      - alert: MissingInEsr
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="missing-in-esr"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: confirmed completions that ESR does not show: {{ $value }}"
+          description: "Ask ESR's service desk whether it was removed on purpose."
+          runbook_url: docs/attention.md#training-is-missing-on-the-other-side
+      - alert: MissingInLms
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="missing-in-lms"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: uploaded training that the LMS does not show: {{ $value }}"
+          description: "Check that the files are submitted, and read the LMS's import log."
+          runbook_url: docs/attention.md#training-is-missing-on-the-other-side

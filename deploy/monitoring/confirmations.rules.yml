@@ -3,7 +3,9 @@ groups:
   - name: esrbridge-confirmations
     rules:
       - alert: CompletionsOverdue
-        expr: max by (vpd) (esrbridge_completions_overdue) > 0
+        expr: >-
+          max by (vpd) (esrbridge_completions_overdue) > 0
+          unless on (vpd) esrbridge_attention_acknowledged{what="answers-overdue"}
         for: 5m
         labels:
           severity: warning
@@ -12,7 +14,9 @@ groups:
           description: "Ask ESR's service desk what became of the file."
           runbook_url: docs/confirmations.md#an-answer-is-overdue
       - alert: CompletionsOpenForAWeek
-        expr: max by (vpd) (esrbridge_completions_oldest_open_seconds) > 7 * 86400
+        expr: >-
+          max by (vpd) (esrbridge_completions_oldest_open_seconds) > 7 * 86400
+          unless on (vpd) esrbridge_attention_acknowledged{what="answers-overdue"}
         for: 5m
         labels:
           severity: critical
@@ -21,7 +25,9 @@ groups:
           description: "Ask ESR's service desk what became of the file; then have its completions sent again."
           runbook_url: docs/confirmations.md#an-answer-is-overdue
       - alert: ConfirmationsUnmatched
-        expr: max by (vpd) (esrbridge_confirmations_unmatched) > 0
+        expr: >-
+          max by (vpd) (esrbridge_confirmations_unmatched) > 0
+          unless on (vpd) esrbridge_attention_acknowledged{what="answers-odd"}
         for: 5m
         labels:
           severity: warning

@@ -3,7 +3,9 @@ groups:
   - name: esrbridge-dead-letters
     rules:
       - alert: DeadLettersWaitTooLong
-        expr: max by (vpd) (esrbridge_dead_letter_alarm) > 0
+        expr: >-
+          max by (vpd) (esrbridge_dead_letter_alarm) > 0
+          unless on (vpd) esrbridge_attention_acknowledged{what="dead-letters"}
         for: 5m
         labels:
           severity: warning
@@ -12,7 +14,9 @@ groups:
           description: "Mend the cause, and replay it."
           runbook_url: docs/dead-letters.md#an-alert-came
       - alert: DeadLettersForgotten
-        expr: max by (vpd) (esrbridge_dead_letter_oldest_seconds) > 259200
+        expr: >-
+          max by (vpd) (esrbridge_dead_letter_oldest_seconds) > 259200
+          unless on (vpd) esrbridge_attention_acknowledged{what="dead-letters"}
         for: 5m
         labels:
           severity: critical

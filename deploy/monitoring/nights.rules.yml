@@ -3,7 +3,9 @@ groups:
   - name: esrbridge-nights
     rules:
       - alert: NightlyStepLate
-        expr: max by (service, step, vpd) (esrbridge_late_steps) > 0
+        expr: >-
+          max by (service, step, vpd) (esrbridge_late_steps) > 0 unless on (vpd, step)
+          label_replace(esrbridge_attention_acknowledged{what="step-late"}, "step", "$1", "code", "(.*)")
         for: 5m
         labels:
           severity: warning
@@ -12,7 +14,9 @@ groups:
           description: "See what it waits for, and run it when that is mended."
           runbook_url: docs/schedules.md#a-step-is-late
       - alert: CompletionFileLate
-        expr: max by (vpd) (esrbridge_late_steps{step="completion-file"}) > 0
+        expr: >-
+          max by (vpd) (esrbridge_late_steps{step="completion-file"}) > 0
+          unless on (vpd) esrbridge_attention_acknowledged{what="step-late", code="completion-file"}
         for: 30m
         labels:
           severity: critical

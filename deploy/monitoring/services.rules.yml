@@ -83,7 +83,9 @@ groups:
           description: "Look for `figures not read` in the service's log."
           runbook_url: docs/monitoring.md#metrics
       - alert: SettingsFaulty
-        expr: max by (vpd) (esrbridge_settings_faults) > 0
+        expr: >-
+          max by (vpd) (esrbridge_settings_faults) > 0
+          unless on (vpd) esrbridge_attention_acknowledged{what="settings"}
         for: 5m
         labels:
           severity: warning

@@ -31,7 +31,7 @@ def once(
 
 def status(
     target: Annotated[str, typer.Argument(help="Folder of a one-shot bridge, or the URL of a running console.")],
-    trust: Annotated[str, typer.Option("--trust", help="VPD of the only trust to show; a console needs it.")] = "",
+    trust: Annotated[str, typer.Option("--trust", help="VPD of the only trust to show.")] = "",
     json_: Json = False,
     now: Now = None,
 ) -> None:

@@ -19,6 +19,7 @@ from services.outbound import store as outbound
 from services.outbound.accounts.desk import open_questions
 from services.outbound.lms import standing
 from services.people import store as people
+from shared.attention.matters import What
 from shared.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
 from shared.db.engine import Reader
@@ -71,7 +72,7 @@ async def _trust(bridge: Seen, books: Mapping[str, NightBook], trust: TrustConfi
         letters = [actions.summary(row) for row in await console.listing(connection, vpd)]
         by_code = await console.count_by_code(connection, vpd)
     now = bridge.clock.now()
-    matters = await needs(readers, trust, now)
+    matters, acknowledged = await needs(readers, trust, now)
     late_steps: list[dict[str, Any]] = []
     for service, book in books.items():
         async with readers[service].trust(vpd) as connection:
@@ -84,6 +85,7 @@ async def _trust(bridge: Seen, books: Mapping[str, NightBook], trust: TrustConfi
         "requests": requests,
         "late_steps": late_steps,
         "needs_somebody": [one.told for one in matters if not one.passes(now)],
+        "acknowledged": [item.as_json() for item in acknowledged],
         "people": states,
         "accounts": counts["accounts"],
         "account_warnings": counts["account_warnings"],
@@ -103,15 +105,18 @@ async def _trust(bridge: Seen, books: Mapping[str, NightBook], trust: TrustConfi
 
 
 def needs_attention(trust: dict[str, Any]) -> bool:
-    """A quarantined file that came again in order, under the same name, needs nobody's attention any more."""
+    """Whether a trust has issues, or work that the run could not finish for a reason that is not acknowledged.
+
+    Running services give such work time, and list it only if it lasts. A one-shot run has ended.
+    """
     if trust["needs_somebody"]:
         return True
-    accounts = trust["accounts"]
-    if accounts.get("refused") or accounts.get("waiting") or any(trust["operator"].values()):
-        return True
-    complete = {file["name"] for file in trust["files"] if file["status"] == "complete"}
-    return bool(trust["dead_letters"]) or any(
-        file["status"] not in ("complete", "discarded")
-        and not (file["status"] == "quarantined" and file["name"] in complete)
-        for file in trust["files"]
+    acknowledged = {issue["what"] for issue in trust["acknowledged"]}
+    statuses = {file["status"] for file in trust["files"]}
+    unfinished = (
+        (trust["accounts"].get("waiting"), {What.LMS_WAITS, What.ACCOUNTS_MISSING, What.MATCHES, What.SUSPENSIONS}),
+        (trust["dead_letters"], {What.DEAD_LETTERS}),
+        ("held" in statuses, {What.FILE_HELD}),
+        (statuses - {"complete", "discarded", "held", "quarantined", "refused"}, {What.FILE_STUCK, What.FILE_LOST}),
     )
+    return any(work and acknowledged.isdisjoint(causes) for work, causes in unfinished)

@@ -23,6 +23,10 @@ SHOWN_BY: Final[Mapping[What, tuple[str, str]]] = {
     What.DEAD_LETTERS: ("dead groups", "console"),
     What.REPLAYS: ("dead runs", "console"),
     What.DUPLICATES: ("people duplicates", "people"),
+    What.FULL_FILE_NEEDED: ("files list", "ingest"),
+    What.NOTHING_MAPPED: ("mappings show", "competency"),
+    What.MAPPING_DRAFT: ("mappings preview", "competency"),
+    What.MISSING_IN_ESR: ("completions differences", "competency"),
     What.RESTRICTION: ("people restriction show", "people"),
 }
 """The command, and the service that answers it. Other matters are shown by the report itself."""

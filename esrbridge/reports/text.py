@@ -67,23 +67,30 @@ def _show_step(command: str, screen: Console) -> None:
 def show_services(report: dict[str, Any], screen: Console, target: str) -> None:
     """Print what running services say of trusts."""
     for vpd, trust in report["trusts"].items():
-        screen.print(f"\n[bold]Trust {vpd}[/bold] {trust['name']}")
+        title = f"Trust {vpd}" if vpd.isdecimal() else "The installation"
+        screen.print(f"\n[bold]{title}[/bold] {trust['name']}")
         _show_matters(vpd, trust, screen, target)
         for service in trust["unread"]:
             screen.print(f"  {service} does not answer; see its log", style="red")
         if not trust["needs_somebody"] and not trust["unread"]:
-            screen.print("  Nothing needs anybody.")
+            screen.print("  Nothing needs attention.")
 
 
 def _show_matters(vpd: str, trust: dict[str, Any], screen: Console, target: str) -> None:
     for one in trust["needs_somebody"]:
-        about = "; ".join(filter(None, (f"{one['number']:,} in all" if one["number"] > 1 else "", one["code"])))
-        said = f"{one['meaning'][:1].upper()}{one['meaning'][1:]}{f' ({about})' if about else ''}."
-        screen.print(f"  {said} {one['advice']}", style="red")
+        screen.print(f"  {_describe_issue(one)} {one['advice']} [{one['what']}]", style="red", markup=False)
         for finding in trust.get("findings", ()) if one["what"] == What.LMS_WAITS else ():
             screen.print(f"    {finding['code']}: {finding['sentence']}", style="red", markup=False)
         if command := next_step(one["what"], target, vpd):
             _show_step(command, screen)
+    for issue in trust.get("acknowledged", ()):  # an earlier release's console has none
+        note = f"  Acknowledged by {issue['who']}: {_describe_issue(issue)} Reason: {issue['why']} [{issue['what']}]"
+        screen.print(note, markup=False, highlight=False)
+
+
+def _describe_issue(issue: dict[str, Any]) -> str:
+    details = "; ".join(filter(None, (f"{issue['number']:,} in all" if issue["number"] > 1 else "", issue["code"])))
+    return f"{issue['meaning'][:1].upper()}{issue['meaning'][1:]}{f' ({details})' if details else ''}."
 
 
 def _show_looks(trust: dict[str, Any], screen: Console) -> None:

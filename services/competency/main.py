@@ -2,7 +2,7 @@
 
 from fastapi import APIRouter
 
-from services.competency import handlers
+from services.competency import attention, handlers
 from services.competency.api import make_router
 from services.competency.compliance.api import add_compliance_routes
 from services.competency.handlers import CompetencyHandlers
@@ -68,6 +68,7 @@ def build(context: Context) -> Component:
         ),
         nights=nights,
         retelling=telling,
+        attention=attention.matters,
         build_router=build_router,
     )
 

@@ -7,9 +7,10 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.console.notices.health import failing_channels
 from shared.attention.matters import Matter, What
 from shared.config import TrustConfig
-from shared.service.component import Attention
+from shared.service.component import Attention, Context
 
 COUNTED: Final = 10_000
 """Letters of a trust that are counted at most: that there are more changes nothing about what to do."""
@@ -19,32 +20,51 @@ Faults = Callable[[], Mapping[str, Sequence[str]]]
 """Says what is wrong with settings, by trust."""
 
 
-def matters_with(faults: Faults) -> Attention:
-    """Return what tells of the console's matters, and of settings: every service sees the same of them."""
+def matters_with(faults: Faults, unserved: Callable[[], Sequence[Matter]] = tuple) -> Attention:
+    """Return the console's check, which includes the configuration: every service sees the same of that.
 
-    async def told(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:
-        wrong = {vpd: len(found) for vpd, found in faults().items() if found}
-        said = [Matter(trust.vpd, What.SETTINGS, wrong[trust.vpd]) for trust in trusts if trust.vpd in wrong]
-        return [*await matters(connection, trusts, now), *said]
+    Its result includes ``unserved``, whichever trusts are asked about.
+    """
 
-    return told
+    async def check(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:
+        errors = faults()
+        invalid = [Matter(trust.vpd, What.SETTINGS, len(errors[trust.vpd])) for trust in trusts if trust.vpd in errors]
+        return [*await matters(connection, trusts, now), *invalid, *unserved()]
+
+    return check
+
+
+def list_unserved_matters(context: Context) -> list[Matter]:
+    """Return the issues of no served trust: trusts that were removed, new ones with errors, errors of no trust."""
+    errors = context.faults()
+    of_trusts = {vpd: texts for vpd, texts in errors.items() if vpd.isdecimal()}
+    attributed = {error for texts in of_trusts.values() for error in texts}
+    unattributed = {error for texts in errors.values() for error in texts} - attributed
+    issues = [
+        *(Matter(vpd, What.TRUST_REMOVED, 1, since=at, latest=at) for vpd, at in context.removals().items()),
+        *(Matter(vpd, What.SETTINGS, len(texts)) for vpd, texts in of_trusts.items()),
+        Matter("", What.SETTINGS, len(unattributed)),
+    ]
+    return [issue for issue in issues if issue.number and context.config.trust(issue.vpd) is None]
 
 
 async def matters(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:
-    """Return open letters that nobody holds on purpose, plans that wait for a second person, and halted runs."""
+    """Return open dead letters that are not on hold, replays that wait or were halted, and failing channels."""
     rows = await connection.execute(_MATTERS, {"vpd": [trust.vpd for trust in trusts], "now": now})
-    return [Matter(row.vpd, What(row.what), row.number, row.code, row.since) for row in rows]
+    issues = [Matter(row.vpd, What(row.what), row.number, row.code, row.since, row.latest) for row in rows]
+    return [*issues, *await failing_channels(connection, trusts, now)]
 
 
 _MATTERS: Final = text(f"""
-SELECT t.vpd, '{What.DEAD_LETTERS}' AS what, '' AS code, l.number, l.since
+SELECT t.vpd, '{What.DEAD_LETTERS}' AS what, '' AS code, l.number, l.since, l.latest
 FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
-    SELECT count(*) AS number, min(o.first_at) AS since FROM (
+    SELECT count(*) AS number, min(o.first_at) AS since, max(o.first_at) AS latest FROM (
         SELECT d.first_at FROM console.dead_letters d WHERE d.vpd = t.vpd AND d.state = 'open'
             AND (d.hold_until IS NULL OR d.hold_until <= :now) ORDER BY d.first_at LIMIT {COUNTED}
     ) o
 ) l WHERE l.number > 0
 UNION ALL
-SELECT o.vpd, '{What.REPLAYS}', o.state, count(*), min(o.changed_at) FROM console.operations o
+SELECT o.vpd, '{What.REPLAYS}', o.state, count(*), min(o.changed_at), max(o.changed_at)
+FROM console.operations o
 WHERE o.vpd = ANY(CAST(:vpd AS text[])) AND o.state IN ('proposed', 'halted') GROUP BY o.vpd, o.state
 """)  # noqa: S608 - made of constants

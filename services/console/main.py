@@ -1,6 +1,7 @@
 """Wiring of ``console``: run with ``python -m services.console.main``."""
 
 from collections.abc import Awaitable, Callable
+from functools import partial
 
 from fastapi import APIRouter
 
@@ -10,6 +11,7 @@ from services.console.dead_letters.age import Watch
 from services.console.dead_letters.checking import Schemas
 from services.console.handlers import ConsoleHandlers
 from services.console.limits import Limits
+from services.console.needs import acknowledgements
 from services.console.needs.api import make_needs_router
 from services.console.notices import desk
 from services.console.notices.api import make_notices_router
@@ -24,7 +26,7 @@ from services.console.web.reads import Reads, over_http
 from services.console.web.wiring import guard_of, pages_of
 from shared.messaging.consumer import Consumer
 from shared.messaging.topology import QUEUES
-from shared.service.component import Component, Context, Job
+from shared.service.component import Attention, Component, Context, Job
 from shared.service.runtime import serve
 
 NAME = "console"
@@ -34,7 +36,7 @@ def build(context: Context) -> Component:
     """Put the service together: one consumer for the dead letters of every queue."""
     schemas, limits = Schemas(context.config), Limits()
     reads = over_http(context.config.console.services, context.api_token)
-    matters = attention.matters_with(context.faults)
+    matters = attention.matters_with(context.faults, partial(attention.list_unserved_matters, context))
     notices = NoticeDesk(context.work, context.config, reads, matters)
     console = ConsoleHandlers(context.work, schemas)
     planner = Planner(context.work, schemas, limits)
@@ -61,8 +63,9 @@ def build(context: Context) -> Component:
             *([] if context.embedded else [Job(desk.JOB, notices.start_due)]),
         ),
         attention=matters,
+        figures=acknowledgements.read_metrics,
         leave=notices.close,
-        build_router=lambda: _routes(context, schemas, planner, watch, reads, notices),
+        build_router=lambda: _routes(context, schemas, planner, watch, reads, notices, matters),
         guard=guard_of(context),
         pages=pages_of(context),
     )
@@ -81,7 +84,13 @@ def _until_done(work: Callable[[], Awaitable[bool]]) -> Callable[[], Awaitable[i
 
 
 def _routes(
-    context: Context, schemas: Schemas, planner: Planner, watch: Watch, reads: Reads, notices: NoticeDesk
+    context: Context,
+    schemas: Schemas,
+    planner: Planner,
+    watch: Watch,
+    reads: Reads,
+    notices: NoticeDesk,
+    matters: Attention,
 ) -> APIRouter:
     router = APIRouter()
     router.include_router(make_router(context.reader, context.work, schemas, watch))
@@ -89,7 +98,7 @@ def _routes(
     router.include_router(make_person_router(context.reader, context.work, reads))
     router.include_router(make_retelling_router(reads, context.work))
     router.include_router(make_notices_router(notices))
-    router.include_router(make_needs_router(context, reads))
+    router.include_router(make_needs_router(context, reads, matters))
     return router
 
 

@@ -19,6 +19,7 @@ from sqlalchemy import (
 )
 from sqlalchemy.dialects.postgresql import ARRAY, JSONB
 
+from services.console.needs import schema as needs
 from services.console.notices import schema as notices
 from services.console.web import schema as web
 from shared.db import tables
@@ -204,6 +205,9 @@ KEYS: Final = Table(
 
 MATTERS: Final = notices.matters(METADATA)
 NIGHTS: Final = notices.nights(METADATA)
+"""Only earlier releases use it."""
+NIGHT_ISSUES: Final = needs.night_issues(METADATA)
+ACKNOWLEDGEMENTS: Final = needs.acknowledgements(METADATA)
 TOLD: Final = notices.told(METADATA)
 NOTICES: Final = notices.notices(METADATA)
 FAILING_RECIPIENTS: Final = notices.failing_recipients(METADATA)

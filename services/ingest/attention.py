@@ -16,46 +16,61 @@ from shared.esr.specification.layout import SEQUENCE_SPAN
 STUCK_AFTER: Final = "1 hour"
 """By then the records of a file that stand still were sent again, which did not help."""
 
-REFUSED_FOR: Final = "2 days"
-"""A file that was refused as a whole is told of for so long: nobody can say that the matter is closed."""
+FULL_FILE_DUE_AFTER: Final = "2 days"
+"""After the time that a requested full file is to show. A request that is older has not been met."""
 
 
 async def matters(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:
     """Return what of each trust's files waits for somebody."""
     rows = await connection.execute(_MATTERS, {"vpd": [trust.vpd for trust in trusts], "now": now})
-    return [Matter(row.vpd, What(row.what), row.number, row.code, row.since) for row in rows]
+    return [Matter(row.vpd, What(row.what), row.number, row.code, row.since, row.latest) for row in rows]
 
 
 _OURS: Final = "vpd = ANY(CAST(:vpd AS text[]))"
 _AT_WORK: Final = "'received', 'checked', 'ready', 'splitting', 'split'"
 
+# The file came again, or a later full file says everything that it said. A faulty file may have no number.
+_REPLACED: Final = f"""(EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.name) = (f.vpd, f.name)
+        AND o.status NOT IN ('quarantined', 'refused', 'discarded') AND f.code <> '{FileCode.F014}')
+    OR f.found_as <> '' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.found_as) = (f.vpd, f.found_as)
+        AND o.found_as <> '' AND o.status = 'complete' AND o.received_at > f.received_at)
+    OR f.stream = '{FEED}' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.stream) = (f.vpd, f.stream)
+        AND o.number > f.number AND o.mode = 'full' AND o.status IN ({_AT_WORK}, 'complete')
+        AND (f.number > 0 OR o.received_at >= f.received_at)))"""  # noqa: S608 - made of constants
+
 # What is late or silent is written down once. It stands until a file comes that is newer.
 _MATTERS: Final = text(f"""
-SELECT f.vpd, '{What.FILE_HELD}' AS what, f.code, count(*) AS number, min(f.received_at) AS since
+SELECT f.vpd, '{What.FILE_HELD}' AS what, f.code, count(*) AS number, min(f.received_at) AS since,
+    max(f.received_at) AS latest
 FROM ingest.files f WHERE f.{_OURS} AND f.status = 'held' GROUP BY f.vpd, f.code
 UNION ALL
-SELECT f.vpd, '{What.FILE_QUARANTINED}', f.code, count(*), min(f.received_at)
-FROM ingest.files f WHERE f.{_OURS} AND f.status = 'quarantined'
-    AND f.received_at > CAST(:now AS timestamptz) - interval '{REFUSED_FOR}'
-    AND NOT EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.name) = (f.vpd, f.name)
-        AND o.status NOT IN ('quarantined', 'refused'))
+SELECT f.vpd, '{What.FILE_QUARANTINED}', f.code, count(*), min(f.received_at), max(f.received_at)
+FROM ingest.files f WHERE f.{_OURS} AND f.status IN ('quarantined', 'refused')
+    AND f.purged_at IS NULL AND NOT {_REPLACED}
 GROUP BY f.vpd, f.code
 UNION ALL
-SELECT f.vpd, '{What.FILE_LOST}', f.code, count(*), min(f.received_at)
+SELECT f.vpd, '{What.FULL_FILE_NEEDED}', '', count(*), min(f.received_at), max(f.received_at)
+FROM ingest.files f WHERE f.{_OURS} AND f.status = 'discarded' AND f.stream = '{FEED}'
+    AND f.code NOT IN ('{FileCode.F014}', '{FileCode.F017}') AND NOT {_REPLACED}
+    AND NOT EXISTS (SELECT FROM ingest.requests r WHERE r.vpd = f.vpd AND r.asked_at >= f.received_at
+        AND r.as_at AT TIME ZONE 'Europe/London' > CAST(:now AS timestamptz) - interval '{FULL_FILE_DUE_AFTER}')
+GROUP BY f.vpd
+UNION ALL
+SELECT f.vpd, '{What.FILE_LOST}', f.code, count(*), min(f.received_at), max(f.received_at)
 FROM ingest.files f WHERE f.{_OURS} AND f.status IN ({_AT_WORK}) AND f.code = '{FileCode.F019}' GROUP BY f.vpd, f.code
 UNION ALL
-SELECT f.vpd, '{What.FILE_STUCK}', '', count(*), min(COALESCE(f.last_turn, f.received_at))
+SELECT f.vpd, '{What.FILE_STUCK}', '', count(*), min(COALESCE(f.last_turn, f.received_at)), max(f.received_at)
 FROM ingest.files f WHERE f.{_OURS} AND f.status IN ('ready', 'splitting', 'split') AND f.code <> '{FileCode.F019}'
     AND COALESCE(f.last_turn, f.received_at) < now() - interval '{STUCK_AFTER}' GROUP BY f.vpd
 UNION ALL
-SELECT a.vpd, '{What.FILE_LATE}', '', count(*), min(a.raised_at)
+SELECT a.vpd, '{What.FILE_LATE}', '', count(*), min(a.raised_at), max(a.raised_at)
 FROM ingest.alarms a CROSS JOIN LATERAL (
     SELECT COALESCE(max(f.number), 0) / {SEQUENCE_SPAN} AS day FROM ingest.files f
     WHERE f.vpd = a.vpd AND f.stream = '{FEED}' AND f.number > 0
 ) newest
 WHERE a.{_OURS} AND a.kind = 'late' AND CAST(replace(a.subject, '-', '') AS bigint) > newest.day GROUP BY a.vpd
 UNION ALL
-SELECT a.vpd, '{What.FEED_SILENT}', '', 1, min(since.heard)
+SELECT a.vpd, '{What.FEED_SILENT}', '', 1, min(since.heard), max(since.heard)
 FROM ingest.alarms a CROSS JOIN LATERAL (
     SELECT CAST(a.subject AS timestamp) AT TIME ZONE 'Europe/London' AS heard
 ) since

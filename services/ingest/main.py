@@ -4,12 +4,13 @@ from typing import Final
 
 from fastapi import APIRouter
 
-from services.ingest import attention, figures, lost_letters, nightly
+from services.ingest import attention, figures, nightly
 from services.ingest.api import make_router
 from services.ingest.arrival import regain, reingest
 from services.ingest.arrival.archive import Archive, Purge
 from services.ingest.arrival.collect import JOB, Collector
 from services.ingest.arrival.door import Door
+from services.ingest.arrival.feed_days_api import make_feed_days_router
 from services.ingest.arrival.handing_in import add_handing_in
 from services.ingest.arrival.regain import Regain
 from services.ingest.arrival.watch import Watch
@@ -26,7 +27,7 @@ from services.ingest.non_staff.files import NonStaffFiles
 from services.ingest.person_file import HELD
 from services.ingest.schema import METADATA
 from services.ingest.source import Source
-from services.ingest.splitting import stalled
+from services.ingest.splitting import lost_letters, stalled
 from services.ingest.splitting.files import Splitter
 from services.ingest.telling import TELLERS
 from services.ingest.totara import standings
@@ -92,7 +93,10 @@ def build(context: Context) -> Component:
         add_completion_routes(router, context, archive.path)
         add_non_staff_route(router, context, archive.path)
         add_handing_in(router, sources, work, archive.path)
-        return with_file(router, NAME, context.reader, HELD)
+        routes = APIRouter()
+        routes.include_router(with_file(router, NAME, context.reader, HELD))
+        routes.include_router(make_feed_days_router(context))
+        return routes
 
     async def start_over() -> int:
         await split.start_over()

@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.accounts.desk import open_questions
 from services.outbound.gates import ACCOUNT_GATE
 from services.outbound.lms import standing
-from services.outbound.schema import REFUSED_LEARNING
+from services.outbound.schema import COMPLETION_CASES, REFUSED_LEARNING
 from shared.attention.matters import Matter, What
 from shared.config import TrustConfig
 from shared.errors import LmsBusyError
@@ -63,7 +63,13 @@ FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
     SELECT d.code FROM outbound.deliveries d WHERE d.vpd = t.vpd AND {REFUSED_LEARNING} LIMIT {COUNTED}
 ) refused GROUP BY t.vpd, refused.code
 UNION ALL
+SELECT t.vpd, '{What.JOBS_REFUSED}', refused.code, count(*)
+FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
+    SELECT a.jobs_refused AS code FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.jobs_refused <> ''
+    UNION ALL SELECT h.refused FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.refused <> '' LIMIT {COUNTED}
+) refused GROUP BY t.vpd, refused.code
+UNION ALL
 SELECT c.vpd, '{What.COMPLETIONS}', c.code, count(*)
-FROM outbound.completions c WHERE c.vpd = ANY(CAST(:vpd AS text[])) AND c.waits_for = 'operator'
+FROM outbound.completions c WHERE c.vpd = ANY(CAST(:vpd AS text[])) AND {COMPLETION_CASES}
 GROUP BY c.vpd, c.code
 """)  # noqa: S608 - made of constants

@@ -71,6 +71,7 @@ ACCOUNTS: Final = Table(
     Index("accounts_closed_on", "vpd", "closed_on"),
     Index("accounts_jobs", "jobs", postgresql_using="gin"),
     Index("accounts_refused", "vpd", "refused", postgresql_where=text("refused <> ''")),
+    Index("accounts_jobs_refused", "vpd", "jobs_refused", postgresql_where=text("jobs_refused <> ''")),
 )
 
 REFUSED_LEARNING: Final = (
@@ -102,6 +103,16 @@ DELIVERIES: Final = Table(
     Index("deliveries_refused", "vpd", "code", postgresql_where=text(REFUSED_LEARNING)),
 )
 
+COMPLETION_CASES: Final = (
+    "(waits_for = 'operator' OR state = 'unsendable' "
+    "OR state = 'rejected' AND NOT asked AND code NOT IN ('B206', 'B208', 'B209', 'B211', 'B213'))"
+)
+"""SQL condition: ESR does not hold a completion, and will not until something is corrected.
+
+A refusal counts from ESR's answer on, not from the next cut-off, which sets ``waits_for``. Left out: a day that has yet
+to come, a leaver, and what ESR holds already.
+"""
+
 COMPLETIONS: Final = Table(
     "completions",
     METADATA,
@@ -124,6 +135,7 @@ COMPLETIONS: Final = Table(
     Column("fault_column", Text, nullable=False, server_default="", comment="that makes it unsendable"),
     Index("completions_due", "vpd", "person_id", "key", postgresql_where=text("look_on IS NOT NULL")),
     Index("completions_cases", "vpd", "person_id", "key", postgresql_where=text("waits_for = 'operator'")),
+    Index("completions_stopped", "vpd", "person_id", "key", postgresql_where=text(COMPLETION_CASES)),
 )
 
 ITEMS: Final = Table(
@@ -218,6 +230,7 @@ HIERARCHY: Final = Table(
     Column("dirty", Boolean, nullable=False),
     Column("refused", Text, nullable=False, server_default=""),
     Index("hierarchy_dirty", "vpd", postgresql_where=text("dirty")),
+    Index("hierarchy_refused", "vpd", "refused", postgresql_where=text("refused <> ''")),
 )
 
 MATCHES: Final = Table(

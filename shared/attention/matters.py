@@ -3,7 +3,8 @@
 Each service says in a module ``attention`` what of its own does, for all trusts at once.
 """
 
-from dataclasses import dataclass
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
@@ -108,8 +109,8 @@ class What(StrEnum):
     )
     COMPLETIONS = (
         "completions",
-        "ESR does not hold a completion, and it is not sent again by itself",
-        "See the case, ask ESR's service desk, and have it sent again when the cause is mended.",
+        "ESR does not hold a completion, and sending it again unchanged would not help",
+        "Correct what the case's code names, then send it again or give it up.",
         "operating.md#esr-does-not-hold-what-was-sent-to-it",
     )
     ANSWERS_OVERDUE = (
@@ -166,6 +167,42 @@ class What(StrEnum):
         "Correct the recipient or the channel's settings, then run `esrbridge notify test`.",
         "notices.md#a-channel-fails",
     )
+    FULL_FILE_NEEDED = (
+        "full-file-needed",
+        "a file from ESR was discarded, and no full file replaces it",
+        "Request a full file from ESR.",
+        "attention.md#a-discarded-file-is-not-replaced",
+    )
+    JOBS_REFUSED = (
+        "jobs-refused",
+        "the LMS refused a job assignment, organisation or position",
+        "Correct what the code names.",
+        "operating.md#decisions-that-wait-for-somebody",
+    )
+    NOTHING_MAPPED = (
+        "nothing-mapped",
+        "no competence is mapped, so no training counts on the other side",
+        "Map competences to certifications.",
+        "mapping.md#from-nothing-to-an-applied-mapping",
+    )
+    MAPPING_DRAFT = (
+        "mapping-draft",
+        "a draft of the mappings awaits approval",
+        "Preview it, then apply or discard it.",
+        "mapping.md#in-the-browser",
+    )
+    MISSING_IN_ESR = (
+        "missing-in-esr",
+        "ESR confirmed a completion that its latest full file does not show",
+        "Ask ESR's service desk whether it was removed on purpose.",
+        "attention.md#training-is-missing-on-the-other-side",
+    )
+    MISSING_IN_LMS = (
+        "missing-in-lms",
+        "training was written to upload files three times, and the LMS does not show it",
+        "Check that the files are submitted, and read the LMS's import log.",
+        "attention.md#training-is-missing-on-the-other-side",
+    )
 
 
 URGENT: Final = (
@@ -187,17 +224,29 @@ LASTING: Final = timedelta(hours=1)
 """What is mostly over by itself needs somebody when it has stood for so long."""
 
 
+Cause = tuple[str, What, str]
+"""What identifies an issue: its trust, kind and code."""
+
+
 @dataclass(frozen=True, slots=True)
 class Matter:
-    """So many things of one kind that somebody has to see to in one trust."""
+    """A number of things of one kind that need attention in one trust."""
 
     vpd: str
+    """Empty for an issue of the whole installation."""
     what: What
     number: int
     code: str = ""
     """Why, where there are several reasons."""
     since: datetime | None = None
     """Since when the oldest of them waits, where that is known."""
+    latest: datetime | None = None
+    """When the newest of them arose, where that is known."""
+
+    @property
+    def cause(self) -> Cause:
+        """Trust, kind and code."""
+        return (self.vpd, self.what, self.code)
 
     @property
     def told(self) -> dict[str, str | int]:
@@ -213,3 +262,12 @@ class Matter:
         else:
             mostly = self.what is What.LMS_WAITS and self.code == LmsUnavailableError.code
         return mostly and (self.since is None or now - self.since < LASTING)
+
+
+def merge_matters(matters: Iterable[Matter]) -> list[Matter]:
+    """Add up issues of the same cause: several services may report a late step of the same name."""
+    merged: dict[Cause, Matter] = {}
+    for matter in matters:
+        other = merged.get(matter.cause)
+        merged[matter.cause] = replace(other, number=other.number + matter.number) if other else matter
+    return list(merged.values())

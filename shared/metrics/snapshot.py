@@ -33,6 +33,9 @@ ATTENTION: Final = SnapshotGauge(
 ATTENTION_SECONDS: Final = SnapshotGauge(
     "esrbridge_attention_seconds", "Age of the oldest issue that needs attention.", ("vpd", "what", "code")
 )
+ACKNOWLEDGED: Final = SnapshotGauge(
+    "esrbridge_attention_acknowledged", "Issues that an operator has acknowledged.", ("vpd", "what", "code")
+)
 TRUSTS: Final = SnapshotGauge("esrbridge_trust", "1 for each trust that is served, with its name.", ("vpd", "name"))
 FILES: Final = SnapshotGauge(
     "esrbridge_recent_files", "Files of the last 24 hours from the trust's folders, by status.", ("vpd", "status")
@@ -45,7 +48,7 @@ class SnapshotCollector(Collector):
 
     def __init__(self) -> None:
         self._values: dict[SnapshotGauge, Values] = {
-            gauge: {} for gauge in (ATTENTION, ATTENTION_SECONDS, TRUSTS, FILES, LINES)
+            gauge: {} for gauge in (ATTENTION, ATTENTION_SECONDS, ACKNOWLEDGED, TRUSTS, FILES, LINES)
         }
 
     def replace_values(self, reading: Reading) -> None:

@@ -1,6 +1,7 @@
 """What of a service needs somebody, and the routes that say it; never who it is about."""
 
 from collections.abc import Callable, Sequence
+from dataclasses import asdict
 from datetime import datetime
 from typing import Annotated, Any
 
@@ -27,10 +28,7 @@ def make_attention_router(component: Component, trusts: Callable[[], Sequence[Tr
 
     async def say(asked: Sequence[TrustConfig]) -> list[dict[str, Any]]:
         found = await matters_of(component, asked, component.work.clock.now())
-        return [
-            {"vpd": one.vpd, "what": one.what, "code": one.code, "number": one.number, "since": one.since}
-            for one in found
-        ]
+        return [asdict(matter) for matter in found]
 
     @router.get("/v1/attention")
     async def of_all() -> list[dict[str, Any]]:
@@ -43,6 +41,6 @@ def make_attention_router(component: Component, trusts: Callable[[], Sequence[Tr
         mine = [trust for trust in trusts() if trust.vpd == vpd]
         if not mine:
             raise HTTPException(404, "there is no such trust here")
-        return await say(mine)
+        return [issue for issue in await say(mine) if issue["vpd"] == vpd]
 
     return router

@@ -185,3 +185,23 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 15m, exp_samples: []}
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 1h, exp_samples: []}
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 12h, exp_samples: []}
+
+  - name: an acknowledged issue raises no alert, and the same issue with another code or in another trust does
+    interval: 1m
+    input_series:
+      - {series: 'esrbridge_attention{vpd="991", what="file-quarantined", code="F002", service="ingest"}', values: "1x90"}
+      - {series: 'esrbridge_attention{vpd="991", what="file-quarantined", code="F005", service="ingest"}', values: "1x90"}
+      - {series: 'esrbridge_attention_acknowledged{vpd="991", what="file-quarantined", code="F002"}', values: "1x90"}
+      - {series: 'esrbridge_confirmations_unmatched{vpd="991"}', values: "3x90"}
+      - {series: 'esrbridge_confirmations_unmatched{vpd="992"}', values: "2x90"}
+      - {series: 'esrbridge_attention_acknowledged{vpd="991", what="answers-odd", code=""}', values: "3x90"}
+      - {series: 'esrbridge_late_steps{service="ingest", step="purge", vpd="991"}', values: "1x90"}
+      - {series: 'esrbridge_attention_acknowledged{vpd="991", what="step-late", code="purge"}', values: "1x90"}
+    alert_rule_test:
+      - {eval_time: 80m, alertname: NightlyStepLate, exp_alerts: []}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing", vpd=~".+"}
+        eval_time: 80m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="FileRefused", alertstate="firing", severity="warning", vpd="991", code="F005"}', value: 1}
+          - {labels: 'ALERTS{alertname="ConfirmationsUnmatched", alertstate="firing", severity="warning", vpd="992"}', value: 1}

@@ -9,6 +9,7 @@ from typing import Any, Final
 from sqlalchemy import func, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.console.needs.acknowledgements import Acknowledgement, load_all, split_acknowledged
 from services.console.schema import MATTERS
 from services.console.web.reads import STEPS, ReadError, Reads
 from shared.attention.matters import URGENT, Matter, What
@@ -33,6 +34,14 @@ PAGES: Final[Mapping[What, str]] = {
     What.REPLAYS: "dead-letter-runs",
     What.DUPLICATES: "duplicates",
     What.SETTINGS: "settings",
+    What.NOTIFICATIONS_FAILING: "settings",
+    What.FULL_FILE_NEEDED: "full-file",
+    What.JOBS_REFUSED: "lms",
+    What.ACCOUNTS_REFUSED: "lms",
+    What.LEARNING_REFUSED: "lms",
+    What.MISSING_IN_LMS: "lms",
+    What.NOTHING_MAPPED: "mappings",
+    What.MAPPING_DRAFT: "mappings",
 }
 """The page of the trust where a matter is seen to; others are told of on the first one."""
 
@@ -48,6 +57,12 @@ class Needs:
     matters: Sequence[Matter] = ()
     unread: Sequence[str] = ()
     """Services that did not answer, so that nobody can say whether all is well."""
+    acknowledged: Sequence[Acknowledgement] = ()
+    """These cover further issues, which are not among ``matters``."""
+
+    def acknowledged_in(self, vpd: str) -> list[Acknowledgement]:
+        """Return the acknowledgements of one trust."""
+        return [item for item in self.acknowledged if item.vpd == vpd]
 
     def of(self, vpd: str) -> list[Matter]:
         """Return what needs somebody in one trust, the worst first."""
@@ -69,7 +84,7 @@ async def ask(
 ) -> Needs:
     """Ask every service, this one by ``own``, about these trusts."""
     vpd = trusts[0].vpd if len(trusts) == 1 else ""
-    said = await ask_services(reads, vpd)
+    said = await ask_services(reads, vpd) if trusts else {}
     served = {trust.vpd for trust in trusts}
     matters = [one for found in said.values() for one in found or () if one.vpd in served]
     mine = [one for one in await own(connection, trusts, now) if one.number]
@@ -78,7 +93,8 @@ async def ask(
         one if one.since else replace(one, since=known.get((one.vpd, one.what.value, one.code)))
         for one in (*matters, *mine)
     ]
-    return Needs(standing, [service for service, found in said.items() if found is None])
+    open_, acknowledged = split_acknowledged(standing, await load_all(connection))
+    return Needs(open_, [service for service, found in said.items() if found is None], acknowledged)
 
 
 async def ask_services(reads: Reads, vpd: str = "") -> dict[str, list[Matter] | None]:
@@ -90,10 +106,10 @@ async def ask_services(reads: Reads, vpd: str = "") -> dict[str, list[Matter] | 
 async def _ask(reads: Reads, service: str, vpd: str) -> list[Matter] | None:
     try:
         return [_matter(one) for one in await reads.matters(service, vpd)]
-    except ReadError:
+    except (ReadError, ValueError):  # or, during an upgrade, a kind that this release does not know
         return None
 
 
 def _matter(said: Mapping[str, Any]) -> Matter:
-    since = datetime.fromisoformat(said["since"]) if said.get("since") else None
-    return Matter(said["vpd"], What(said["what"]), said["number"], said["code"], since)
+    since, latest = (datetime.fromisoformat(said[key]) if said.get(key) else None for key in ("since", "latest"))
+    return Matter(said["vpd"], What(said["what"]), said["number"], said["code"], since, latest)

@@ -1,25 +1,30 @@
-"""What needed somebody in each of the last nights."""
+"""The last nights of each trust: what ``ingest`` has stored of their files, and the issues that were seen in them."""
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta
-from typing import Final, Literal
+from typing import Any, Final, Literal
 
-from sqlalchemy import delete, select, text
+from sqlalchemy import delete, func, select
+from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.schema import NIGHTS
-from shared.attention.matters import URGENT, Matter, What
+from services.console.schema import NIGHT_ISSUES
+from services.console.web.reads import ReadError, Reads
+from shared.attention.matters import URGENT, Matter, What, merge_matters
 from shared.clock import LONDON
 from shared.db.conditions import one_of
 
 SHOWN: Final = 14
 """Nights that pages show."""
 
-KEPT: Final = timedelta(days=60)
+RETENTION: Final = timedelta(days=60)
 
 NOON: Final = timedelta(hours=12)
-"""Nights end at noon: what is found later belongs to the next one."""
+"""Nights end at noon: what is seen later belongs to the next one."""
+
+FeedDays = Sequence[dict[str, Any]]
+"""The response of ``ingest``'s route ``feed-days``."""
 
 
 @dataclass(slots=True)
@@ -28,54 +33,62 @@ class Night:
 
     day: date
     """The day on which it ended."""
-    known: bool = False
-    """Whether every service could say once that all was well but for the matters."""
+    applied: bool | None = None
+    """Whether ESR's file of that day was applied in time; None if ``ingest`` is unavailable."""
     matters: list[Matter] = field(default_factory=list)
 
     @property
-    def state(self) -> Literal["act", "see", "good", "unknown"]:
-        """How it was: something could not wait, something waited for somebody, all was well, or nobody knows."""
+    def state(self) -> Literal["act", "see", "good", "idle", "unknown"]:
+        """An urgent issue, another issue, a file applied without issues, no file and no issue, or unknown."""
         if self.matters:
-            return "act" if any(one.what in URGENT for one in self.matters) else "see"
-        return "good" if self.known else "unknown"
+            return "act" if any(matter.what in URGENT for matter in self.matters) else "see"
+        return "unknown" if self.applied is None else "good" if self.applied else "idle"
 
 
 def night_of(now: datetime) -> date:
-    """Return the day on which the night ends that a moment belongs to."""
+    """Return the day on which the night ends that a time belongs to."""
     return (now.astimezone(LONDON).replace(tzinfo=None) + NOON).date()
 
 
-async def note(connection: AsyncConnection, matters: Iterable[Matter], known: Collection[str], now: datetime) -> None:
-    """Write down what stands in this night. ``known``: trusts of which every service has told."""
-    lasting = [one for one in matters if not one.passes(now)]
-    rows = sorted(
-        [(one.vpd, one.what.value, one.code, one.number) for one in lasting] + [(vpd, "", "", 0) for vpd in known]
-    )
-    names = ("vpd", "what", "code", "number")
-    said = {name: [row[place] for row in rows] for place, name in enumerate(names)}
-    await connection.execute(_NOTE, said | {"day": night_of(now)})
-    await connection.execute(delete(NIGHTS).where(NIGHTS.c.day < night_of(now) - KEPT))
+async def note(connection: AsyncConnection, matters: Iterable[Matter], now: datetime) -> None:
+    """Record the current issues under this night, each with its highest number."""
+    rows = [
+        {"vpd": matter.vpd, "day": night_of(now), "what": matter.what, "code": matter.code, "number": matter.number}
+        for matter in merge_matters(matters)
+        if not matter.passes(now)
+    ]
+    if rows:
+        upsert = insert(NIGHT_ISSUES)
+        highest = {"number": func.greatest(NIGHT_ISSUES.c.number, upsert.excluded.number)}
+        await connection.execute(upsert.on_conflict_do_update(NIGHT_ISSUES.primary_key, set_=highest), rows)
+    await connection.execute(delete(NIGHT_ISSUES).where(NIGHT_ISSUES.c.day < night_of(now) - RETENTION))
 
 
-async def nights(connection: AsyncConnection, vpds: Sequence[str], now: datetime) -> dict[str, list[Night]]:
+async def fetch_feed_days(reads: Reads, vpds: Sequence[str]) -> FeedDays | None:
+    """Ask ``ingest`` about the files of the nights that are shown; None if it is unavailable."""
+    try:
+        return await reads.feed_days(vpds[0] if len(vpds) == 1 else "", SHOWN)
+    except ReadError:
+        return None
+
+
+async def nights(
+    connection: AsyncConnection, vpds: Sequence[str], feed_days: FeedDays | None, now: datetime
+) -> dict[str, list[Night]]:
     """Return the last nights of each trust, the newest first."""
-    last = night_of(now)
-    days = [last - timedelta(days=number) for number in range(SHOWN)]
-    found = {vpd: {day: Night(day) for day in days} for vpd in vpds}
-    query = select(NIGHTS).where(one_of(NIGHTS.c.vpd, vpds), NIGHTS.c.day.between(days[-1], last))
+    days = [night_of(now) - timedelta(days=back) for back in range(SHOWN)]
+    grid = {(vpd, day): Night(day, None if feed_days is None else False) for vpd in vpds for day in days}
+    query = select(NIGHT_ISSUES).where(
+        one_of(NIGHT_ISSUES.c.vpd, vpds),
+        NIGHT_ISSUES.c.day.between(days[-1], days[0]),
+        NIGHT_ISSUES.c.what.in_(list(What)),  # a later release may have stored further kinds
+    )
     for row in await connection.execute(query):
-        night = found[row.vpd][row.day]
-        if row.what:
-            night.matters.append(Matter(row.vpd, What(row.what), row.number, row.code))
-        else:
-            night.known = True
-    return {vpd: list(held.values()) for vpd, held in found.items()}
-
-
-_NOTE: Final = text("""
-INSERT INTO console.nights AS held (vpd, day, what, code, number)
-SELECT t.vpd, CAST(:day AS date), t.what, t.code, t.number
-FROM unnest(CAST(:vpd AS text[]), CAST(:what AS text[]), CAST(:code AS text[]), CAST(:number AS int[]))
-    AS t(vpd, what, code, number) ORDER BY 1, 3, 4
-ON CONFLICT (vpd, day, what, code) DO UPDATE SET number = excluded.number WHERE held.number < excluded.number
-""")
+        grid[row.vpd, row.day].matters.append(Matter(row.vpd, What(row.what), row.number, row.code))
+    for feed_day in feed_days or ():
+        if night := grid.get((feed_day["vpd"], date.fromisoformat(feed_day["day"]))):
+            night.applied = feed_day["applied"]
+            seen = {matter.what for matter in night.matters}
+            derived = {What(what): number for what, number in feed_day["issues"].items() if what not in seen}
+            night.matters += [Matter(feed_day["vpd"], what, number) for what, number in derived.items()]
+    return {vpd: [grid[vpd, day] for day in days] for vpd in vpds}

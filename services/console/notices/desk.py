@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.needs import past
+from services.console.needs import acknowledgements, past
 from services.console.needs.asking import ask_services, rank
 from services.console.notices import health, rules, store
 from services.console.notices.delivery import Dispatcher
@@ -75,13 +75,15 @@ class NoticeDesk:
                 return  # another replica is polling
             await health.prune_failures(connection, self._channels)
             reported["console"] = list(await self._own(connection, self._config.trusts, now))
+            current = [matter for matters in reported.values() for matter in matters or () if matter.number]
+            covered = await acknowledgements.follow_issues(connection, current, complete=not unread)
             for service, matters in reported.items():
                 if matters is not None:
-                    await store.learn(connection, service, matters, now)
+                    await store.learn(connection, service, [m for m in matters if m.cause not in covered], now)
             await store.forget(connection, now, vpds)
             issues = await store.found(connection)
             served = [issue.matter for issue in issues if issue.matter.vpd in vpds]
-            await past.note(connection, served, vpds if not unread else (), now)
+            await past.note(connection, served, now)
             await self._queue_due(connection, issues, unread, now, one_shot=one_shot)
 
     async def test(self, vpd: str) -> list[dict[str, Any]]:

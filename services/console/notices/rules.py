@@ -9,14 +9,11 @@ from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from typing import Final, Literal
 
-from shared.attention.matters import Matter, What
+from shared.attention.matters import Cause, Matter, What
 from shared.clock import LONDON
 from shared.config.notices import Place
 
 Kind = Literal["alert", "over", "summary"]
-
-Cause = tuple[str, What, str]
-"""The trust, the kind of issue, and its code."""
 
 ALERT_DELAY: Final = timedelta(minutes=10)
 ALERT_DELAYS: Final[Mapping[What, timedelta]] = {What.LMS_WAITS: timedelta(hours=1), What.FILE_HELD: timedelta(hours=1)}
@@ -33,7 +30,7 @@ class Found:
     @property
     def cause(self) -> Cause:
         """What an alert is sent once for."""
-        return (self.matter.vpd, self.matter.what, self.matter.code)
+        return self.matter.cause
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,10 +8,10 @@ from sqlalchemy import delete, func, insert, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.notices.recipients import HOSTING, Channel
-from services.console.notices.rules import Cause, Due, Found
+from services.console.notices.rules import Due, Found
 from services.console.notices.words import Text
 from services.console.schema import MATTERS, NOTICES, TOLD
-from shared.attention.matters import Matter, What
+from shared.attention.matters import Cause, Matter, What
 
 _LOCK: Final = 0x6E6F74696365
 """Advisory lock: one replica at a time decides which notifications are due."""

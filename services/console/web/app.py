@@ -16,6 +16,7 @@ from starlette.staticfiles import StaticFiles
 from services.console.web.access.oidc import Provider
 from services.console.web.headers import SecurityHeaders
 from services.console.web.pages import (
+    acknowledge,
     audit,
     duplicates,
     files,
@@ -92,6 +93,7 @@ _PAGES: Final[dict[tuple[str, str], Page]] = {
     ("POST", f"{_TRUST}/person"): person.find,
     ("POST", f"{_TRUST}/person/file"): person.reveal,
     ("GET", f"{_TRUST}/settings"): settings.show,
+    **acknowledge.PAGES,
     **compliance.PAGES,
     **completions.PAGES,
     **matches.PAGES,

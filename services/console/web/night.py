@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from datetime import date, datetime
 from typing import Any, Final, Literal
 
+from services.console.needs.acknowledgements import Acknowledgement
 from services.console.web import words
 from shared.attention.matters import Matter, What
 from shared.clock import LONDON
@@ -30,10 +31,14 @@ _PARTS: Final[Mapping[str, Sequence[What]]] = {
         What.FILE_QUARANTINED,
         What.FILE_STUCK,
         What.FILE_LOST,
+        What.FULL_FILE_NEEDED,
     ),
-    "sent": (What.COMPLETIONS, What.ANSWERS_OVERDUE, What.ANSWERS_ODD),
+    "sent": (What.COMPLETIONS, What.ANSWERS_OVERDUE, What.ANSWERS_ODD, What.MISSING_IN_ESR),
     "steps": (What.STEP_LATE,),
     "letters": (What.DEAD_LETTERS, What.REPLAYS),
+    "mappings": (What.NOTHING_MAPPED, What.MAPPING_DRAFT),
+    "settings": (What.SETTINGS,),
+    "notifications": (What.NOTIFICATIONS_FAILING,),
 }
 """Which part tells of which matters; all others are about accounts and people."""
 
@@ -69,6 +74,7 @@ class Said:
     now: datetime
     matters: Sequence[Matter] = ()
     """What needs somebody."""
+    acknowledged: Sequence[Acknowledgement] = ()
     unread: Sequence[str] = ()
     """Services that did not say whether anything does."""
     files: list[Json] | None = None
@@ -83,6 +89,10 @@ class Said:
     """Codes of which there are more, and nobody has counted how many."""
     settings: Sequence[str] = ()
     """What is wrong with the trust's part of the settings."""
+
+    def is_acknowledged(self, what: What) -> bool:
+        """Whether an issue of this kind is acknowledged."""
+        return any(item.what is what for item in self.acknowledged)
 
     def of(self, key: str) -> list[Matter]:
         """Return the matters that a part tells of, but for those that will be over by themselves."""
@@ -106,7 +116,9 @@ def night(said: Said) -> list[Part]:
         steps(said.of("steps"), said.unread),
         letters(said.letters, said.uncounted, said.of("letters")),
         accounts(said, today),
-        *([settings(said.settings)] if said.settings else []),
+        *_part_if_needed("mappings", "Mappings", said, "mappings"),
+        *_part_if_needed("notifications", "Notifications", said, "settings"),
+        *([settings(said.settings, acknowledged=said.is_acknowledged(What.SETTINGS))] if said.settings else []),
     ]
 
 
@@ -229,7 +241,9 @@ def letters(by_code: Mapping[str, int], uncounted: frozenset[str], matters: Sequ
     if matters:
         return Part("letters", title, "act", meanings(matters), facts, "dead-letters")
     if number:
-        return Part("letters", title, "wait", "They are held until a day that somebody chose.", facts, "dead-letters")
+        return Part(
+            "letters", title, "wait", "They are acknowledged, or held until a later day.", facts, "dead-letters"
+        )
     return Part("letters", title, "good", "No record failed that waits for somebody.", page="dead-letters")
 
 
@@ -251,15 +265,20 @@ def accounts(said: Said, today: date) -> Part:
     return Part("accounts", title, "good", "Nothing about accounts waits for a decision.", facts)
 
 
-def settings(faults: Sequence[str]) -> Part:
+def settings(faults: Sequence[str], *, acknowledged: bool = False) -> Part:
     """Tell what is wrong with settings, which keeps the former ones in force."""
     sentence = "What the files say of this trust cannot be used. It goes on with its former settings."
-    return Part("settings", "Settings", "act", sentence, page="settings", notes=faults)
+    return Part("settings", "Settings", "wait" if acknowledged else "act", sentence, page="settings", notes=faults)
 
 
 def meanings(matters: Sequence[Matter]) -> str:
     """Say what is the matter, each kind once."""
     return " ".join(f"{words.sentence(what.meaning)}." for what in dict.fromkeys(one.what for one in matters))
+
+
+def _part_if_needed(key: str, title: str, said: Said, page: str) -> list[Part]:
+    matters = said.of(key)
+    return [Part(key, title, "act", meanings(matters), page=page)] if matters else []
 
 
 def _unread(key: str, title: str, service: str) -> Part:

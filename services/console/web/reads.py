@@ -64,6 +64,11 @@ class Reads:
         url = f"/v1/trusts/{vpd}/attention" if vpd else "/v1/attention"
         return list(_said(service, await self._call("GET", service, url, timeout=SECONDS)))
 
+    async def feed_days(self, vpd: str, days: int) -> list[dict[str, Any]]:
+        """Return what became of the last days' files, in one trust or in all. Raises ReadError."""
+        url = f"/v1/trusts/{vpd}/feed-days" if vpd else "/v1/feed-days"
+        return list(_said("ingest", await self._call("GET", "ingest", url, params={"days": days}, timeout=SECONDS)))
+
     async def act(self, service: str, vpd: str, *path: str, who: str, said: Mapping[str, Any]) -> Any:  # noqa: ANN401 - JSON
         """Have a service do something in the name of ``who``; return what it says of it.
 

@@ -130,7 +130,7 @@ class Visit:
     def settings_faults(self) -> Sequence[str]:
         """What is wrong with what the files say of this trust, or of none."""
         faults = self.site.faults()
-        return (*faults.get(self.vpd, ()), *faults.get("files", ()))
+        return tuple(dict.fromkeys((*faults.get(self.vpd, ()), *faults.get("files", ()))))
 
     def may(self, right: Right) -> bool:
         """Whether the visitor may do this at the trust the address names."""

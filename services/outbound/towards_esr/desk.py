@@ -7,6 +7,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts import matches
 from services.outbound.accounts.matches import Decision
+from services.outbound.schema import COMPLETION_CASES
 from shared.choices import MOST_ROWS
 from shared.db.unit import Work
 from shared.errors import DecisionError
@@ -79,7 +80,7 @@ class CompletionDesk:
 async def open_cases(
     connection: AsyncConnection, vpd: str, *, person_id: str = "", key: str = "", limit: int = LISTED
 ) -> list[dict[str, Any]]:
-    """Return completions that wait for an operator, in order of person and key, beyond the one named."""
+    """Return completions that need attention, in order of person and key, beyond the one named."""
     said = {"vpd": vpd, "person_id": person_id, "key": key, "limit": min(limit, LISTED)}
     return [dict(row) for row in (await connection.execute(_OPEN, said)).mappings()]
 
@@ -129,12 +130,12 @@ _NOT_SO: Final[dict[Verdict, str]] = {
     "reopen": "no operator gave up such a completion",
 }
 
-_OPEN: Final = text("""
+_OPEN: Final = text(f"""
 SELECT c.person_id, c.key, c.state, c.code, i.reference, i.change, i.sent_file, i.position,
     CASE WHEN c.state = 'unsendable' THEN c.fault_column ELSE '' END AS "column"
 FROM outbound.completions c LEFT JOIN LATERAL (SELECT n.reference, n.change, n.sent_file, n.position
     FROM outbound.items n WHERE (n.vpd, n.person_id, n.key) = (c.vpd, c.person_id, c.key)
     ORDER BY n.file_number DESC, n.position DESC LIMIT 1) i ON true
-WHERE c.vpd = :vpd AND c.waits_for = 'operator' AND (c.person_id, c.key) > (:person_id, :key)
+WHERE c.vpd = :vpd AND {COMPLETION_CASES} AND (c.person_id, c.key) > (:person_id, :key)
 ORDER BY c.person_id, c.key LIMIT :limit
-""")
+""")  # noqa: S608 - made of constants

@@ -1,54 +1,86 @@
-"""What pages know of the nights before."""
+"""The grid of the last nights, as the page shows it."""
 
-from collections.abc import AsyncIterator
+import re
 from datetime import date, datetime, timedelta
 
+import httpx2
 import pytest
-from sqlalchemy import delete
-from sqlalchemy.ext.asyncio import AsyncConnection
 
-from esrbridge.embedded import as_role
+from esrbridge.console import pages_within
+from esrbridge.embedded import STATE
+from esrbridge.once import log_file
 from services.console.needs import past
-from services.console.schema import NIGHTS
+from services.console.web.access.demo import DemoAccounts
 from shared.attention.matters import Matter, What
 from shared.clock import LONDON
-from shared.db.engine import make_engine
+from tests.e2e.trusts import act, later, open_trust, put
+from tests.service.console.web.rig import NOON, web
 
 MORNING = datetime(2026, 3, 4, 7, tzinfo=LONDON)
+APPLIED = [{"vpd": "991", "day": "2026-03-04", "applied": True, "issues": {}}]
 
 
 @pytest.fixture
-async def connection(database: str, passwords: dict[str, str]) -> AsyncIterator[AsyncConnection]:
-    engine = make_engine(as_role(database, "console", passwords["console"]), name="test", pool=2)
-    async with engine.connect() as connection:
-        await connection.execute(delete(NIGHTS))
-        yield connection
-    await engine.dispose()
+async def connection(module_database, passwords):
+    async with web(module_database, passwords["console"]) as console, console.site.work.engine.connect() as opened:
+        yield opened
 
 
-async def test_a_night_ends_at_noon_and_is_as_bad_as_the_worst_that_stood_in_it(connection: AsyncConnection) -> None:
-    late = Matter("991", What.FILE_LATE, 1)
-    await past.note(connection, [late], ["991"], MORNING - timedelta(hours=8))
-    await past.note(connection, [Matter("991", What.MATCHES, 9)], ["991"], MORNING)
-    await past.note(connection, [Matter("991", What.MATCHES, 2)], ["991"], MORNING + timedelta(hours=4))
-    await past.note(connection, [Matter("991", What.SUSPENSIONS, 3)], ["991"], MORNING + timedelta(hours=6))
-    today, last, before, *_ = (await past.nights(connection, ["991"], MORNING + timedelta(hours=6)))["991"]
+async def test_a_night_ends_at_noon_and_is_as_bad_as_its_worst_issue(connection) -> None:
+    await past.note(connection, [Matter("991", What.FILE_LATE, 1)], MORNING - timedelta(hours=8))
+    await past.note(connection, [Matter("991", What.MATCHES, 9)], MORNING)
+    await past.note(connection, [Matter("991", What.MATCHES, 2)], MORNING + timedelta(hours=4))
+    await past.note(connection, [Matter("991", What.SUSPENSIONS, 3)], NOON + timedelta(hours=1))
+    today, last, before, *_ = (await past.nights(connection, ["991"], APPLIED, NOON + timedelta(hours=1)))["991"]
     assert (today.day, today.state) == (date(2026, 3, 5), "act")
     assert (last.day, last.state) == (date(2026, 3, 4), "see")
-    assert {(one.what, one.number) for one in last.matters} == {(What.FILE_LATE, 1), (What.MATCHES, 9)}
-    assert before.state == "unknown"
+    assert {(matter.what, matter.number) for matter in last.matters} == {(What.FILE_LATE, 1), (What.MATCHES, 9)}
+    assert before.state == "idle"
 
 
-async def test_a_night_was_well_only_when_every_service_said_so(connection: AsyncConnection) -> None:
-    await past.note(connection, [], ["991"], MORNING)
-    await past.note(connection, [], [], MORNING)
-    nights = await past.nights(connection, ["991", "992"], MORNING)
-    assert [nights[vpd][0].state for vpd in ("991", "992")] == ["good", "unknown"]
+async def test_a_night_was_well_only_if_its_file_was_applied(connection) -> None:
+    nights = await past.nights(connection, ["991", "992"], APPLIED, MORNING)
+    assert [nights[vpd][0].state for vpd in ("991", "992")] == ["good", "idle"]
+    assert (await past.nights(connection, ["991"], None, MORNING))["991"][0].state == "unknown"
 
 
-async def test_what_is_over_by_itself_spoils_no_night(connection: AsyncConnection) -> None:
-    away = Matter("991", What.LMS_WAITS, 1, "LMS_UNAVAILABLE", MORNING - timedelta(minutes=30))
-    await past.note(connection, [away], ["991"], MORNING)
-    assert (await past.nights(connection, ["991"], MORNING))["991"][0].state == "good"
-    await past.note(connection, [away], ["991"], MORNING + timedelta(minutes=30))
-    assert (await past.nights(connection, ["991"], MORNING))["991"][0].state == "act"
+async def test_a_short_outage_spoils_no_night(connection) -> None:
+    outage = Matter("991", What.LMS_WAITS, 1, "LMS_UNAVAILABLE", MORNING - timedelta(minutes=30))
+    await past.note(connection, [outage], MORNING)
+    assert (await past.nights(connection, ["991"], APPLIED, MORNING))["991"][0].state == "good"
+    await past.note(connection, [outage], MORNING + timedelta(minutes=30))
+    assert (await past.nights(connection, ["991"], APPLIED, MORNING))["991"][0].state == "act"
+
+
+async def read_grid(trust) -> list[str]:
+    """Return the states on the page *Last night*, the oldest first."""
+    pages = pages_within(trust.bridge, trust.clock, DemoAccounts(trust.bridge.config, "a password"))
+    async with httpx2.AsyncClient(transport=httpx2.ASGITransport(pages), base_url="http://console") as browser:
+        [csrf] = re.findall(r'name="csrf" value="([^"]+)"', (await browser.get("/sign-in")).text)
+        await browser.post("/sign-in", data={"csrf": csrf, "account": "operator", "password": "a password"})
+        page = await browser.get(f"/trusts/{trust.vpd}/tonight")
+    assert page.status_code == 200
+    return re.findall(r'class="app-night app-night--(\w+)"', page.text)[::-1]
+
+
+async def test_the_grid_comes_from_stored_files_although_no_console_was_running(tmp_path) -> None:
+    (tmp_path / STATE).mkdir()
+    monday = date(2026, 3, 2)
+    calendar = {"days": ["mon", "tue", "wed", "thu", "fri"]}
+    with log_file(tmp_path):
+        async with open_trust(tmp_path, "999", now="2026-03-02T06:00", calendar=calendar) as trust:
+            put(trust, monday, 1, range(1, 4), full=True)
+            await trust.night()
+            later(trust, days=1)
+            put(trust, monday + timedelta(days=1), 2, [1])
+            await trust.night()
+            later(trust, days=2)  # Wednesday's file never comes, so Thursday's is held
+            held = put(trust, monday + timedelta(days=3), 4, [2])
+            await trust.night()
+            later(trust, days=4)
+            expected = ["idle"] * 6 + ["good", "good", "see", "act", "see", "idle", "idle", "idle"]
+            assert await read_grid(trust) == expected
+
+            await act(trust, "release", held)
+            await trust.night()
+            assert await read_grid(trust) == expected  # applying it now does not make its night good

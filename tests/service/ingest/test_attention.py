@@ -64,12 +64,12 @@ async def test_files_that_are_held_refused_or_lost_need_somebody(connection: Asy
     assert held.since == NOW - timedelta(hours=3)
 
 
-async def test_a_refused_file_is_settled_when_it_comes_again_in_order_or_is_two_days_old(
+async def test_a_refused_file_is_settled_when_it_comes_again_in_order_or_its_retention_has_ended(
     connection: AsyncConnection,
 ) -> None:
     await came(connection, "quarantined", "F002", 5, name="again")
     await came(connection, "complete", "", 4, name="again")
-    await came(connection, "quarantined", "F002", 49, name="old")
+    await came(connection, "quarantined", "F002", 49, name="old", purged_at=NOW)
     assert await told(connection) == set()
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from shared.attention.matters import What
+from shared.attention.matters import URGENT, What
 
 ROOT = Path(__file__).parents[3]
 THERE = ROOT / "deploy" / "monitoring"
@@ -48,11 +48,12 @@ def test_an_alert_says_what_is_the_matter_what_to_do_and_where_to_read_on(rule: 
 def test_whatever_needs_somebody_raises_an_alert_that_says_the_same_to_do(what: What) -> None:
     page, _, place = what.page.partition("#")
     assert place in places(f"docs/{page}")
-    assert f"| `{what}` | {what.meaning} | [{what.advice}]({what.page}) |" in PAGE
-    found = [rule["annotations"] for rule in RULES.values() if f'what="{what}"' in rule["expr"]]
+    row = f"| `{what}` | {what.meaning} | [{what.advice}]({what.page}) | {'yes ' if what in URGENT else ''}|"
+    assert row in (ROOT / "docs" / "attention.md").read_text("utf-8")
+    found = [rule["annotations"] for rule in RULES.values() if f'what="{what}"' in rule["expr"].partition("unless")[0]]
     if what in BY_OTHER_METRICS:
         assert found == []
-        assert BY_OTHER_METRICS[what] in RULES
+        assert f'esrbridge_attention_acknowledged{{what="{what}"}}' in RULES[BY_OTHER_METRICS[what]]["expr"]
     else:
         assert {(one["description"], one["runbook_url"]) for one in found} == {(what.advice, f"docs/{what.page}")}
 

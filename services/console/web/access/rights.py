@@ -100,7 +100,10 @@ API: Final[Mapping[tuple[str, str], Right]] = MappingProxyType(
         ("POST", "/v1/trusts/{vpd}/people/file"): Right.PERSON,
         ("POST", "/v1/trusts/{vpd}/notices/test"): Right.MEND,
         ("POST", "/v1/notices/test"): Right.MEND,  # names no trust, so only the shared token may
+        ("GET", "/v1/needs"): Right.SEE,  # names no trust, so only the shared token may
         ("GET", "/v1/trusts/{vpd}/needs"): Right.SEE,
+        ("POST", "/v1/trusts/{vpd}/needs/acknowledge"): Right.MEND,
+        ("POST", "/v1/trusts/{vpd}/needs/unacknowledge"): Right.MEND,
         ("GET", "/v1/trusts/{vpd}/retelling"): Right.SEE,
         ("POST", "/v1/trusts/{vpd}/retelling"): Right.MEND,
         ("GET", _RUNS): Right.SEE,
@@ -130,6 +133,8 @@ PAGES: Final[Mapping[tuple[str, str], Right | Open]] = MappingProxyType(
         ("GET", "/"): Open.SIGNED_IN,
         ("GET", "/switch"): Open.SIGNED_IN,
         ("GET", "/trusts/{vpd}/tonight"): Right.SEE,
+        ("GET", "/trusts/{vpd}/acknowledge/{what}"): Right.MEND,
+        ("POST", "/trusts/{vpd}/acknowledge/{what}"): Right.MEND,
         ("GET", "/trusts/{vpd}/files"): Right.SEE,
         ("GET", "/trusts/{vpd}/files/{name}"): Right.SEE,
         ("GET", "/trusts/{vpd}/dead-letters"): Right.SEE,

@@ -9,6 +9,7 @@ from services.console.web.access.rights import Right
 from services.console.web.doing import SAY_WHY, act, ask_if, why_of
 from services.console.web.reads import RefusedError
 from services.console.web.site import Page, Visit
+from shared.attention.matters import What
 from shared.config import TrustConfig
 
 DONE: Final = "The LMS is tried again now. Load this page again in a minute to see what came of it."
@@ -38,6 +39,8 @@ async def _page(visit: Visit, status: int = 200, **said: object) -> Response:
     about: dict[str, object] = {"problem": None, "done": ""} | said
     about["secrets"] = secrets_of(visit.trust) if visit.may(Right.SETTINGS) else []
     about["refused"] = sum(one.get("refused", 0) for name, one in (counts or {}).items() if name != "completions")
+    issues = await ask_if(visit, "outbound", "attention") or ()
+    about["refused"] += sum(issue["number"] for issue in issues if issue["what"] == What.JOBS_REFUSED)
     return visit.page("lms.html", status, trust=visit.trust, site=site, counts=counts, **about)
 
 

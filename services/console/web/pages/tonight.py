@@ -53,9 +53,7 @@ async def home(visit: Visit) -> Response:
     if len(trusts) == 1:
         return RedirectResponse(f"/trusts/{trusts[0].vpd}/tonight", 303)
     now = visit.site.clock.now()
-    needs = await visit.site.needs(trusts)
-    async with visit.site.work.reading() as connection:
-        nights = await past.nights(connection, [trust.vpd for trust in trusts], now)
+    needs, nights = await asyncio.gather(visit.site.needs(trusts), _read_nights(visit, trusts))
     lines = [
         Line(trust, [one for one in needs.of(trust.vpd) if not one.passes(now)], nights[trust.vpd]) for trust in trusts
     ]
@@ -73,21 +71,27 @@ async def switch(visit: Visit) -> Response:
 
 async def tonight(visit: Visit) -> Response:
     """Show a trust's night. With ``updates=off`` the page stays as it is until it is loaded again."""
-    said = await _said(visit)
+    said, nights = await asyncio.gather(_said(visit), _read_nights(visit, [visit.trust]))
     parts = night(said)
-    async with visit.site.work.reading() as connection:
-        nights = await past.nights(connection, [visit.vpd], said.now)
     return visit.page(
         "tonight.html",
         trust=visit.trust,
         parts=parts,
         state=worst(parts),
         matters=[one for one in said.matters if not one.passes(said.now)],
+        acknowledged=said.acknowledged,
         seen_to=SEEN_TO,
         nights=nights[visit.vpd],
         live=visit.asked("updates") != "off",
         now=said.now,
     )
+
+
+async def _read_nights(visit: Visit, trusts: Sequence[TrustConfig]) -> dict[str, list[Night]]:
+    vpds = [trust.vpd for trust in trusts]
+    feed_days = await past.fetch_feed_days(visit.site.reads, vpds)
+    async with visit.site.work.reading() as connection:
+        return await past.nights(connection, vpds, feed_days, visit.site.clock.now())
 
 
 async def _said(visit: Visit) -> Said:
@@ -106,6 +110,7 @@ async def _said(visit: Visit) -> Said:
     return Said(
         now=visit.site.clock.now(),
         matters=needs.of(visit.vpd),
+        acknowledged=needs.acknowledged_in(visit.vpd),
         unread=needs.unread,
         files=files,
         nights=nights,

@@ -50,6 +50,7 @@ FINE: dict[str, Any] = {
         }
     ],
     "ingest/alarms": [],
+    "ingest/feed-days": [],
     "confirmations/completions": [],
     "confirmations/completions/nights": [],
     "confirmations/completions/unmatched": {"unmatched": [], "next": ""},
@@ -89,9 +90,9 @@ def reads_of(said: Mapping[str, Any], posted: Posted | None = None, handed: Hand
     def service(name: str) -> FastAPI:
         app = FastAPI()
 
-        @app.get("/v1/attention")
-        def attention() -> Any:
-            return _answer(said.get(f"{name}/attention"))
+        @app.get("/v1/{route}")
+        def of_all_trusts(route: str) -> Any:
+            return _answer(said.get(f"{name}/{route}"))
 
         @app.get("/v1/trusts/{vpd}/{path:path}")
         def answer(vpd: str, path: str, request: Request) -> Any:

@@ -1,0 +1,32 @@
+"""The tables of the needs-attention list."""
+
+from sqlalchemy import Column, Date, DateTime, Integer, MetaData, Table, Text
+
+
+def acknowledgements(metadata: MetaData) -> Table:
+    """Issues that an operator has accepted as they are."""
+    return Table(
+        "acknowledgements",
+        metadata,
+        Column("vpd", Text, primary_key=True),
+        Column("what", Text, primary_key=True),
+        Column("code", Text, primary_key=True),
+        Column("number", Integer, nullable=False, comment="how many are covered"),
+        Column("latest", DateTime(timezone=True), comment="when the newest of them arose, if that is known"),
+        Column("who", Text, nullable=False),
+        Column("why", Text, nullable=False),
+        Column("at", DateTime(timezone=True), nullable=False),
+    )
+
+
+def night_issues(metadata: MetaData) -> Table:
+    """The issues seen in each night. Replaces ``nights``, in which earlier releases fail on a kind they do not know."""
+    return Table(
+        "night_issues",
+        metadata,
+        Column("vpd", Text, primary_key=True),
+        Column("day", Date, primary_key=True, comment="on which the night ended"),
+        Column("what", Text, primary_key=True),
+        Column("code", Text, primary_key=True),
+        Column("number", Integer, nullable=False, comment="the most there were at once"),
+    )

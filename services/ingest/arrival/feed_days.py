@@ -1,0 +1,52 @@
+"""What became of each day's file from ESR, derived from the stored files. No I/O here."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from datetime import date, datetime, time, timedelta
+from typing import Final
+
+from shared.attention.matters import What
+from shared.clock import LONDON
+from shared.config import WEEKDAYS, FileCalendar
+
+NIGHT_ENDS: Final = time(12)
+
+GRACE: Final = timedelta(hours=1)
+"""A file that arrives at the last minute still has to be applied."""
+
+
+@dataclass(frozen=True, slots=True)
+class FeedFile:
+    """A full or changes file of one day."""
+
+    received_at: datetime
+    completed_at: datetime | None
+    at_work: bool
+    dead_lettered: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class FeedDay:
+    """The result of one day."""
+
+    applied: bool = False
+    issues: dict[What, int] = field(default_factory=dict)
+
+
+def assess_day(
+    day: date, files: Sequence[FeedFile], calendar: FileCalendar, watched_since: datetime, now: datetime
+) -> FeedDay:
+    """Return whether a day's file was applied in its night, and what went wrong. Before the watch, nothing is late."""
+    due = datetime.combine(day, time.fromisoformat(calendar.latest), LONDON)
+    deadline = max(due, datetime.combine(day, NIGHT_ENDS, LONDON)) + GRACE
+    if not files:
+        missing = WEEKDAYS[day.weekday()] in calendar.days and watched_since <= due <= now
+        return FeedDay(issues={What.FILE_LATE: 1} if missing else {})
+    completed_at = min((file.completed_at for file in files if file.completed_at), default=None)
+    issues = {What.DEAD_LETTERS: failed} if (failed := sum(file.dead_lettered for file in files)) else {}
+    if completed_at and (completed_at <= deadline or watched_since > due):
+        return FeedDay(applied=True, issues=issues)
+    if now > deadline or not any(file.at_work for file in files):
+        came_late = min(file.received_at for file in files) > deadline and watched_since <= due
+        issues[What.FILE_LATE if came_late else What.FILE_HELD] = 1
+    return FeedDay(issues=issues)

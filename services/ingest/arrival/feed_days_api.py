@@ -1,0 +1,81 @@
+"""Routes that say what became of each day's file from ESR. The console draws its grid of nights from them."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import asdict
+from datetime import date, datetime, timedelta
+from typing import Annotated, Any, Final
+
+from fastapi import APIRouter, HTTPException, Query
+from sqlalchemy import select
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.ingest.api import Vpd
+from services.ingest.arrival.feed_days import FeedFile, assess_day
+from services.ingest.domain import FEED
+from services.ingest.schema import FEEDS, FILES
+from services.ingest.store import fates_of
+from shared.accounting import Fate
+from shared.clock import LONDON
+from shared.config import TrustConfig
+from shared.db.conditions import one_of
+from shared.esr.specification.layout import SEQUENCE_SPAN
+from shared.service.component import Context
+
+MAX_DAYS: Final = 60
+
+Days = Annotated[int, Query(ge=1, le=MAX_DAYS, description="How many days, back from today.")]
+
+_AT_WORK: Final = frozenset({"received", "checked", "ready", "splitting", "split"})
+
+
+def make_feed_days_router(context: Context) -> APIRouter:
+    """Return the routes."""
+    router = APIRouter(tags=["ingest"])
+
+    @router.get("/v1/feed-days")
+    async def list_for_all_trusts(days: Days = 14) -> list[dict[str, Any]]:
+        """For each trust and day: whether ESR's file was applied in its night, and the issues by kind."""
+        async with context.work.reading() as connection:
+            return await list_feed_days(connection, context.config.trusts, days, context.clock.now())
+
+    @router.get("/v1/trusts/{vpd}/feed-days")
+    async def list_for_trust(vpd: Vpd, days: Days = 14) -> list[dict[str, Any]]:
+        """For each day: whether ESR's file was applied in its night, and the issues by kind."""
+        trust = context.config.trust(vpd)
+        if trust is None:
+            raise HTTPException(404, "this bridge does not serve that trust")
+        async with context.reader.trust(vpd) as connection:
+            return await list_feed_days(connection, [trust], days, context.clock.now())
+
+    return router
+
+
+async def list_feed_days(
+    connection: AsyncConnection, trusts: Sequence[TrustConfig], count: int, now: datetime
+) -> list[dict[str, Any]]:
+    """Return the last ``count`` days of each trust, the newest first."""
+    vpds = [trust.vpd for trust in trusts]
+    days = [now.astimezone(LONDON).date() - timedelta(days=back) for back in range(count)]
+    columns = (FILES.c.vpd, FILES.c.number, FILES.c.status, FILES.c.received_at, FILES.c.completed_at, FILES.c.fates)
+    recent = FILES.c.number >= _as_number(days[-1]) * SEQUENCE_SPAN
+    files: dict[tuple[str, int], list[FeedFile]] = defaultdict(list)
+    for row in await connection.execute(
+        select(*columns).where(one_of(FILES.c.vpd, vpds), FILES.c.stream == FEED, recent)
+    ):
+        file = FeedFile(row.received_at, row.completed_at, row.status in _AT_WORK, fates_of(row)[Fate.DEAD_LETTERED])
+        files[row.vpd, row.number // SEQUENCE_SPAN].append(file)
+    feeds = await connection.execute(select(FEEDS).where(one_of(FEEDS.c.vpd, vpds)))
+    watched_since = {row.vpd: row.watched_since.replace(tzinfo=LONDON) for row in feeds}
+    return [
+        {"vpd": trust.vpd, "day": day}
+        | asdict(
+            assess_day(day, files[trust.vpd, _as_number(day)], trust.calendar, watched_since.get(trust.vpd, now), now)
+        )
+        for trust in trusts
+        for day in days
+    ]
+
+
+def _as_number(day: date) -> int:
+    return int(day.strftime("%Y%m%d"))

@@ -1,0 +1,113 @@
+"""An acknowledged issue needs no attention until it gets worse: on pages, in notifications and in a folder."""
+
+import json
+from datetime import timedelta
+
+import pytest
+import yaml
+
+from services.console import attention
+from services.console.needs import acknowledgements
+from services.console.notices import store
+from services.console.notices.desk import NoticeDesk
+from shared.metrics.snapshot import ACKNOWLEDGED
+from tests.e2e import story
+from tests.service.console.web.rig import NOON, web
+from tests.support.cli import run_cli
+
+PAGE = "/trusts/991/acknowledge/answers-odd"
+
+
+def odd(number: int, latest=NOON):
+    return [{"vpd": "991", "what": "answers-odd", "code": "", "number": number, "since": None, "latest": str(latest)}]
+
+
+@pytest.fixture
+async def console(module_database, passwords):
+    async with web(module_database, passwords["console"]) as opened:
+        await opened.sign_in("operator")
+        opened.said["confirmations/attention"] = odd(3)
+        yield opened
+
+
+async def poll(console) -> list[tuple[str, int]]:
+    """Let the console poll the services; return what it would notify of."""
+    site = console.site
+    await NoticeDesk(site.work, site.config, site.reads, attention.matters).look()
+    async with site.work.reading() as connection:
+        return [(issue.matter.what, issue.matter.number) for issue in await store.found(connection)]
+
+
+async def test_the_page_acknowledges_with_a_reason_and_can_undo_it(console) -> None:
+    assert PAGE in (await console.browser.get("/trusts/991/tonight")).text
+    assert (await console.form(PAGE, PAGE, number="3", why=" ")).status_code == 422
+    assert (await console.form(PAGE, PAGE, number="2", why="seen when there were two")).status_code == 409
+
+    assert (await console.form(PAGE, PAGE, number="3", why="<b>from before the restore</b>")).status_code == 303
+    tonight = (await console.browser.get("/trusts/991/tonight")).text
+    assert "All is well" in tonight
+    assert "person-1: &lt;b&gt;from before the restore" in tonight
+    assert await poll(console) == []
+    async with console.site.work.reading() as connection:
+        assert await acknowledgements.read_metrics(connection, (), NOON) == {
+            ACKNOWLEDGED: {("991", "answers-odd", ""): 3}
+        }
+
+    assert (await console.form(PAGE, PAGE, number="3", undo="yes", why="ESR asks")).status_code == 303
+    assert await poll(console) == [("answers-odd", 3)]
+    assert [(who, action, why) for _, who, action, _, why in await console.deeds()][-2:] == [
+        ("person-1", "acknowledge", "<b>from before the restore</b>"),
+        ("person-1", "undo acknowledgement", "ESR asks"),
+    ]
+
+
+async def test_a_viewer_cannot_acknowledge_and_an_unknown_kind_is_not_found(console) -> None:
+    csrf = await console.csrf(PAGE)
+    unknown = await console.browser.post("/trusts/991/acknowledge/nothing", data={"csrf": csrf, "why": "test"})
+    assert unknown.status_code == 404
+    await console.sign_in("viewer")
+    assert PAGE not in (await console.browser.get("/trusts/991/tonight")).text
+    assert (await console.form("/trusts/991/tonight", PAGE, number="3", why="test")).status_code == 403
+
+
+@pytest.mark.parametrize(
+    ("history", "expected"),
+    [
+        ([odd(3)], []),
+        ([odd(2)], []),
+        ([503, odd(3)], []),
+        ([odd(4)], [("answers-odd", 4)]),
+        ([odd(3, NOON + timedelta(hours=1))], [("answers-odd", 3)]),
+        ([odd(1), odd(2)], [("answers-odd", 2)]),
+        ([[], odd(1)], [("answers-odd", 1)]),
+        ([odd(4), odd(3)], [("answers-odd", 3)]),
+    ],
+    ids=["same", "fewer", "outage", "more", "newer", "fewer, then more", "ended, then back", "more, then fewer"],
+)
+async def test_an_acknowledgement_covers_only_what_was_there(console, history, expected) -> None:
+    await console.form(PAGE, PAGE, number="3", why="from before the restore")
+    for response in history:
+        console.said["confirmations/attention"] = response
+        issues = await poll(console)
+    assert issues == expected
+    assert [
+        (matter.what, matter.number) for matter in (await console.site.needs(console.site.config.trusts)).matters
+    ] == expected
+
+
+def test_an_answer_to_a_file_that_was_never_sent_keeps_a_folder_red_only_until_it_is_acknowledged(tmp_path) -> None:
+    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [story.trust("999", {"driver": "files"})]}))
+    story.put(tmp_path, "999", story.FULL, story.sample("999", story.FULL))
+    story.put(tmp_path, "999", story.ANSWERS, story.answers("999"))
+    at = (str(tmp_path), "--now", "2026-03-02T06:00")
+    assert "[answers-odd]" in run_cli("once", *at, code=1).stdout
+    assert "answers-odd" in run_cli("acknowledge", *at, "duplicates", "--why", "test", code=2).stderr
+
+    run_cli("acknowledge", *at, "answers-odd", "--why", "sent before the restore", code=0)
+
+    trust = json.loads(run_cli("once", *at, "--json", code=0).stdout)["trusts"]["999"]
+    assert [(issue["what"], issue["why"]) for issue in trust["acknowledged"]] == [
+        ("answers-odd", "sent before the restore")
+    ]
+    run_cli("acknowledge", *at, "answers-odd", "--undo", "--why", "ESR asks", code=0)
+    run_cli("status", *at, code=1)

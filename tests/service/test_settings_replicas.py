@@ -1,0 +1,140 @@
+"""Replicas whose configuration files differ, and configuration problems in the needs-attention list."""
+
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+import pytest
+import yaml
+from sqlalchemy import text
+
+from esrbridge.local.processes import free_ports
+from services.console.web.reads import STEPS
+from shared.db.engine import make_engine
+from shared.db.forgetting import forget
+from shared.service import measuring
+from shared.settings import syncing
+from tests.service.harness import Running, running
+from tests.support.waiting import eventually
+
+
+@pytest.fixture
+async def admin(database) -> AsyncIterator:
+    engine = make_engine(database, name="test")
+    yield engine
+    await engine.dispose()
+
+
+@pytest.fixture
+def replica(database, passwords, rabbitmq_url, tmp_path, monkeypatch):
+    """Starts a service with a folder of its own, which holds a file for each trust."""
+
+    [closed_port] = free_ports(1)
+    console = {"services": dict.fromkeys(STEPS, f"http://127.0.0.1:{closed_port}")}
+    monkeypatch.setattr(syncing, "MIN_LEASE_SECONDS", 600)
+
+    @asynccontextmanager
+    async def start(service: str, folder: str, **files: str) -> AsyncIterator[Running]:
+        (tmp_path / folder / "trusts.d").mkdir(parents=True)
+        (tmp_path / folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts_from": "trusts.d", "console": console}))
+        for name, content in files.items():
+            save(tmp_path / folder, name, content)
+        login = {"database": database, "password": passwords[service], "broker": rabbitmq_url}
+        async with running(service, files=tmp_path / folder, follows=True, **login) as started:
+            yield started
+
+    return start
+
+
+def save(folder: Path, name: str, content: str) -> None:
+    (folder / "new").write_text(content)
+    (folder / "new").replace(folder / "trusts.d" / f"{name}.yaml")
+
+
+async def read_history(admin, vpd: str) -> list[str | None]:
+    """The trust's name in each revision; None where it was removed."""
+    query = text("SELECT said -> 'trust' ->> 'name' FROM settings.revisions WHERE part = :vpd ORDER BY revision")
+    async with admin.connect() as connection:
+        return list(await connection.scalars(query, {"vpd": vpd}))
+
+
+async def wait_for_issues(console: Running, *expected: tuple[str, str]) -> None:
+    def list_issues(trusts) -> list[tuple[str, str]]:
+        return [(vpd, issue["what"]) for vpd, trust in trusts.items() for issue in trust["needs_somebody"]]
+
+    await console.wait_for_json("/v1/needs", lambda trusts: list_issues(trusts) == list(expected))
+
+
+NORTH, SOUTH = "{vpd: 991, name: North}", "{vpd: 992, name: South}"
+
+
+async def test_a_replica_that_starts_with_older_files_removes_no_trust_and_reverts_no_change(
+    replica, admin, tmp_path
+) -> None:
+    async with replica("people", "current", north=NORTH, south=SOUTH):
+        save(tmp_path / "current", "north", "{vpd: 991, name: Renamed}")
+        await eventually(lambda: read_history(admin, "991"), lambda names: len(names) == 2)
+        async with replica("confirmations", "older", north=NORTH):
+            histories = [await read_history(admin, vpd) for vpd in ("991", "992")]
+    assert histories == [["North", "Renamed"], ["South"]]
+
+
+async def test_running_replicas_restore_what_a_departed_replica_had_replaced(replica, admin, monkeypatch) -> None:
+    monkeypatch.setattr(syncing, "MIN_LEASE_SECONDS", 1)
+    async with replica("console", "current", north=NORTH, south=SOUTH) as console:
+        async with replica("people", "older", north="{vpd: 991, name: Never stored}", south=SOUTH + "]"):
+            await wait_for_issues(console, ("992", "settings"))
+        await eventually(lambda: read_history(admin, "991"), lambda names: names[-2:] == ["Never stored", "North"])
+        async with admin.begin() as connection:  # as a replica of an earlier release does when it starts
+            await connection.execute(text("INSERT INTO settings.revisions (part, starts_at) VALUES ('992', now())"))
+        await eventually(lambda: read_history(admin, "992"), lambda names: names == ["South", None, "South"])
+        await wait_for_issues(console)
+
+
+async def test_a_change_is_not_reverted_by_a_replica_whose_files_lag(replica, admin, tmp_path) -> None:
+    async with (
+        replica("people", "first", north=NORTH, south=SOUTH),
+        replica("console", "lagging", north=NORTH, south=SOUTH) as console,
+    ):
+        (tmp_path / "first" / "trusts.d" / "south.yaml").unlink()
+        await wait_for_issues(console, ("992", "trust-removed"))
+        assert await read_history(admin, "992") == ["South", None]
+
+
+async def test_a_removed_trust_needs_attention_until_it_returns_or_is_acknowledged_or_purged(
+    replica, admin, tmp_path, monkeypatch
+) -> None:
+    monkeypatch.setattr(measuring, "EVERY", 0.1)
+    async with replica("console", "only", north=NORTH, south=SOUTH) as console:
+        south = tmp_path / "only" / "trusts.d" / "south.yaml"
+        south.unlink()
+        await wait_for_issues(console, ("992", "trust-removed"))
+        assert (await console.client.get("/v1/trusts/991/needs")).json()["needs_somebody"] == []
+        metric = 'esrbridge_attention{code="",vpd="992",what="trust-removed"} 1.0'
+        await eventually(lambda: console.stranger.get("/metrics"), lambda response: metric in response.text)
+        save(tmp_path / "only", "south", SOUTH)
+        await wait_for_issues(console)
+        south.unlink()
+        await wait_for_issues(console, ("992", "trust-removed"))
+        decision = {"who": "a.nother", "why": "the contract has ended", "what": "trust-removed"}
+        assert (await console.client.post("/v1/trusts/992/needs/acknowledge", json=decision)).status_code == 200
+        await wait_for_issues(console)
+        save(tmp_path / "only", "south", SOUTH)
+        await console.wait_for_json("/v1/needs", lambda trusts: "992" in trusts)
+        south.unlink()
+        await wait_for_issues(console, ("992", "trust-removed"))
+        await forget(admin, "992")
+        await wait_for_issues(console)
+
+
+async def test_a_syntax_error_needs_attention_under_its_trust_or_else_for_the_installation(replica, tmp_path) -> None:
+    async with replica("console", "only", north=NORTH, south=SOUTH) as console:
+        save(tmp_path / "only", "south", "vpd: 992\nname: [South\n")
+        await wait_for_issues(console, ("992", "settings"))
+        needs = (await console.client.get("/v1/trusts/992/needs")).json()
+        assert [issue["what"] for issue in needs["needs_somebody"]] == ["settings"]
+        save(tmp_path / "only", "south", SOUTH)
+        save(tmp_path / "only", "east", "vpd: [")
+        await wait_for_issues(console, ("", "settings"))
+        save(tmp_path / "only", "east", "{vpd: 993, colour: red}")
+        await wait_for_issues(console, ("993", "settings"))

@@ -1,0 +1,236 @@
+"""Every state in which something stops short is retried, a policy, or listed. docs/attention.md holds the list."""
+
+import re
+from collections.abc import AsyncIterator
+from datetime import UTC, date, datetime, timedelta
+from pathlib import Path
+from typing import get_args
+
+import pytest
+from sqlalchemy import insert
+
+from esrbridge.embedded import as_role
+from esrbridge.reports.needs import needs
+from services.competency.meaning.decision import Verdict
+from services.competency.uploads.round import NOT_SHOWN
+from services.console.needs.acknowledgements import acknowledge
+from services.outbound.towards_esr.desk import open_cases
+from services.outbound.towards_esr.terms import State
+from shared.accounting import GROUPS
+from shared.attention.matters import What
+from shared.choices import FileStatus, LetterState
+from shared.config import TrustConfig
+from shared.db.engine import Reader, make_engine
+from shared.db.releases import SERVICES
+from shared.esr.faults import RecordCode
+from tests.integration.db.test_migrations import TABLES, row
+from tests.unit.deploy.test_monitoring import places
+
+VPD = "991"
+NOW = datetime(2026, 3, 20, 11, tzinfo=UTC)
+LAST_WEEK = NOW - timedelta(days=7)
+MAPPED = TrustConfig(vpd=VPD, mappings=[{"competence_id": "1", "certification": "FIRE"}])
+
+PAGE = (Path(__file__).parents[2] / "docs" / "attention.md").read_text("utf-8")
+ROWS = {
+    f"{thing}: {state}": (result.strip("`"), details)
+    for thing, state, result, details in re.findall(
+        r"^\| (\w+) \| (.+?) \| (retried|policy|`[a-z-]+`) \|(.*)\|$",
+        PAGE.partition("## Where things")[2],
+        re.MULTILINE,
+    )
+}
+
+# The states of the code, without those in which the thing has arrived or is passed on.
+STATES = {
+    "file": set(get_args(FileStatus)) - {"complete"},
+    "record": {*GROUPS, *get_args(LetterState)} - {"applied", "unchanged", "resolved"},
+    "training": set(get_args(Verdict)) - {"certification", "to_esr"},
+    "completion": set(get_args(State)) - {"confirmed"},
+}
+
+
+def file(status, code="", **columns):
+    feed = {"stream": "feed", "mode": "changes", "number": 2026031300000002, "received_at": LAST_WEEK, "name": "second"}
+    return "ingest.files", feed | {"status": status, "code": code} | columns
+
+
+def account(**columns):
+    return "outbound.accounts", {"file_no": 0, "dirty": False, "seen": {"suspended": False}} | columns
+
+
+def completion(state, code="", **columns):
+    return "outbound.completions", {"state": state, "code": code} | columns
+
+
+def decision(verdict, **columns):
+    return "competency.decisions", {"verdict": verdict, "source": "esr"} | columns
+
+
+FULL_FILE = file("complete", mode="full", name="third", number=2026031400000003)
+OTHER_REFUSALS = [code for code in RecordCode if code not in ("B206", "B208", "B209", "B211", "B213")]
+
+# For each row of the page: cases, each a list of table rows, that put a trust into the state.
+EXAMPLES = {
+    "file: not arrived on its day": [[("ingest.alarms", {"kind": "late", "subject": "2026-03-19"})]],
+    "file: none for days": [[("ingest.alarms", {"kind": "silent", "subject": "2026-03-13T06:00:00"})]],
+    "file: missing from the archive": [[file("checked", "F019")]],
+    "file: `received`, `checked`": [[file("received")], [file("checked")]],
+    "file: `ready`, `splitting`, `split` for an hour": [[file(status)] for status in ("ready", "splitting", "split")],
+    "file: `held`": [[file("held", "F006")]],
+    "file: `quarantined`": [[file("quarantined", "F005")], [file("quarantined", "L002", stream="lms"), FULL_FILE]],
+    "file: `refused`": [[file("refused", "F015")], [file("refused", "F014"), file("complete", sha256="other")]],
+    "file: `discarded`, from ESR": [[file("discarded", "F018", mode="full")], [file("discarded", "F008")]],
+    "file: `discarded`, a surplus full file or not from ESR": [
+        [file("discarded", "F017", mode="full")],
+        [file("discarded", "L002", stream="lms")],
+    ],
+    "record: `dead_lettered`, `open`": [[("console.dead_letters", {"state": "open"})]],
+    "record: `replayed`": [[("console.dead_letters", {"state": "replayed"})]],
+    "record: `discarded`": [[("console.dead_letters", {"state": "discarded"})]],
+    "record: in a replay that is proposed or halted": [
+        [("console.operations", {"state": state})] for state in ("proposed", "halted")
+    ],
+    "person: perhaps a duplicate": [[("people.duplicates", {"state": "open"})]],
+    "person: under a changed restriction": [[("people.restrictions", {"content": {"exclude": {"payrolls": ["B"]}}})]],
+    "account: waiting for a day": [[("outbound.accounts", {"file_no": 0, "dirty": True})]],
+    "account: LMS unavailable or misconfigured": [[("outbound.sites", {"code": "LMS_MISCONFIGURED"})]],
+    "account: perhaps exists already": [[("outbound.matches", {"state": "asked"})]],
+    "account: suspension held": [
+        [
+            ("outbound.guards", {"day": NOW.date()}),
+            account(dirty=True, closes_on=NOW.date(), person={"state": "leaver"}),
+        ]
+    ],
+    "account: refused": [[account(refused="email-taken")]],
+    "account: job assignment refused": [[account(jobs_refused="manager-unknown")]],
+    "account: organisation or position refused": [[("outbound.hierarchy", {"refused": "parent-unknown"})]],
+    "training: `evidence`, `unmapped`, with no mapping at all": [
+        [
+            decision(verdict),
+            ("competency.mapping_state", {"version": 1}),
+            ("competency.mapping_versions", {"state": "applied", "content": {"mappings": []}}),
+        ]
+        for verdict in ("evidence", "unmapped")
+    ],
+    "training: `evidence`, `unmapped`, `not_for_esr`, `not_staff`": [[decision("evidence")], [decision("unmapped")]],
+    "training: mapped in a draft only": [[("competency.mapping_versions", {"state": "draft"})]],
+    "training: refused by the LMS": [[("outbound.deliveries", {"state": "refused", "code": "unknown-certification"})]],
+    "training: refused because its account is suspended or missing": [
+        [("outbound.deliveries", {"state": "refused", "code": "account-suspended"})]
+    ],
+    "training: uploaded and not shown": [
+        [("competency.uploads", {"times": 3}), decision("certification", decision={"warnings": ["RW01", NOT_SHOWN]})]
+    ],
+    "completion: `waiting`, `written`, `sent`": [[completion(state)] for state in ("waiting", "written", "sent")],
+    "completion: `withheld`, `held_by_esr`, `withdrawn`, `settled`": [[completion("settled", "O202")]],
+    "completion: `unsendable`": [[completion("unsendable", "R102", waits_for="content")]],
+    "completion: `overdue`": [[("confirmations.items", {"state": "open", "overdue_at": LAST_WEEK})]],
+    "completion: `overdue` after the last resend": [[completion("overdue", "O201", waits_for="operator")]],
+    "completion: `rejected` with `B206`": [[completion("rejected", "B206", waits_for="day")]],
+    "completion: `rejected` with `B208`, `B209`, `B211`, `B213`": [
+        [completion("rejected", code)] for code in ("B208", "B209", "B211", "B213")
+    ],
+    "completion: `rejected` with any other code": [
+        [completion("rejected", code)] for code in (*OTHER_REFUSALS, "F005")
+    ],
+    "completion: its answer fits nothing": [[("confirmations.findings", {"stands": True, "reason": "C101"})]],
+    "completion: confirmed, and missing from ESR's next full file": [
+        [("competency.comparisons", {"compared_at": NOW}), ("competency.differences", {"difference": "missing"})]
+    ],
+}
+
+# These are held by running services, not in a trust's tables.
+TESTED_WITH_SERVICES = {
+    "completion: its file not written in time": "tests/service/test_metrics.py",
+    "trust: errors in its settings": "tests/service/test_settings_replicas.py",
+    "trust: removed from the settings": "tests/service/test_settings_replicas.py",
+    "trust: a notification is refused": "tests/service/console/",
+}
+
+
+@pytest.mark.parametrize("thing", STATES)
+def test_the_page_lists_every_state_of_the_code(thing) -> None:
+    listed = {state for name in ROWS if name.startswith(f"{thing}:") for state in re.findall(r"`([a-z_]+)`", name)}
+    assert listed == STATES[thing]
+
+
+def test_every_row_is_retried_or_a_policy_with_a_link_or_an_issue_with_an_example() -> None:
+    issues = {name for name, (result, _) in ROWS.items() if result not in ("retried", "policy")}
+    assert issues - EXAMPLES.keys() == TESTED_WITH_SERVICES.keys()
+    assert EXAMPLES.keys() <= ROWS.keys()
+    assert {ROWS[name][0] for name in issues} == set(What)
+    for name in ROWS.keys() - issues:
+        [(page, heading)] = re.findall(r"\]\((\S+\.md)#(\S+)\)", ROWS[name][1])
+        assert heading in places(f"docs/{page}"), name
+
+
+class Store:
+    """A database whose tables a test fills, and the list that results."""
+
+    def __init__(self, admin, readers) -> None:
+        self.admin, self.readers, self.filled = admin, readers, []
+
+    async def fill(self, rows) -> None:
+        """Replace what the last call stored."""
+        tables = {table.fullname: table for _, table in TABLES}
+        async with self.admin.begin() as connection:
+            for table in (*self.filled, tables["console.acknowledgements"]):
+                await connection.execute(table.delete())
+            self.filled = [tables[name] for name, _ in rows]
+            for table, (_, columns) in zip(self.filled, rows, strict=True):
+                needed = {c.name for c in table.columns if not c.nullable and c.server_default is None}
+                filler = {name: value for name, value in row(table, VPD).items() if name in needed}
+                await connection.execute(insert(table).values(filler | columns))
+
+    async def list_issues(self, trust=MAPPED, now=NOW):
+        matters, _ = await needs(self.readers, trust, now)
+        return matters
+
+    async def list_kinds(self, *rows, **options):
+        await self.fill(rows)
+        return [matter.what for matter in await self.list_issues(**options)]
+
+
+@pytest.fixture
+async def store(module_database, passwords) -> AsyncIterator[Store]:
+    admin = make_engine(module_database, name="test")
+    engines = {name: make_engine(as_role(module_database, name, passwords[name]), name="test") for name in SERVICES}
+    yield Store(admin, {name: Reader(engine, name) for name, engine in engines.items()})
+    for engine in (admin, *engines.values()):
+        await engine.dispose()
+
+
+@pytest.mark.parametrize("name", EXAMPLES)
+async def test_a_state_needs_attention_as_the_page_says_until_it_is_acknowledged(store: Store, name) -> None:
+    result, _ = ROWS[name]
+    for rows in EXAMPLES[name]:
+        assert await store.list_kinds(*rows) == ([] if result in ("retried", "policy") else [result]), rows
+        if result == What.COMPLETIONS:
+            async with store.readers["outbound"].trust(VPD) as connection:
+                assert len(await open_cases(connection, VPD)) == 1
+        for matter in await store.list_issues():
+            async with store.admin.begin() as connection:
+                await acknowledge(connection, [matter], matter.what, None, "a.nother", "accepted", NOW)
+            assert await store.list_issues() == []
+
+
+async def test_a_trust_without_mappings_needs_attention_once_training_arrives(store: Store) -> None:
+    assert await store.list_kinds(trust=TrustConfig(vpd=VPD)) == []
+    assert await store.list_kinds(decision("evidence"), trust=TrustConfig(vpd=VPD)) == [What.NOTHING_MAPPED]
+
+
+@pytest.mark.parametrize("status", ["quarantined", "refused", "discarded"])
+async def test_a_file_that_was_not_applied_is_replaced_by_a_later_full_file_only(store: Store, status) -> None:
+    assert await store.list_kinds(file(status, "F015"), FULL_FILE) == []
+    earlier_full = file("complete", mode="full", name="first", number=2026031200000001)
+    later_changes = file("complete", name="third", number=2026031400000003)
+    assert len(await store.list_kinds(file(status, "F015"), earlier_full, later_changes)) == 1
+
+
+async def test_a_request_for_a_full_file_ends_the_issue_until_the_file_is_overdue(store: Store) -> None:
+    request = ("ingest.requests", {"asked_at": NOW, "as_at": datetime.combine(date(2026, 3, 21), datetime.min.time())})
+    assert await store.list_kinds(file("discarded", "F018"), request) == []
+    assert await store.list_kinds(file("discarded", "F018"), request, now=NOW + timedelta(days=3)) == [
+        "full-file-needed"
+    ]
