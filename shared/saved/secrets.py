@@ -1,10 +1,9 @@
 """Secret files. What is in them goes into no sentence and no log."""
 
-import ssl
 from pathlib import Path
 
 from shared.errors import ConfigurationError
-from shared.saved.text import MARKS, NotTextError, read_text
+from shared.saved.text import NotTextError, read_text
 
 
 def read_key(path: Path) -> str:
@@ -28,18 +27,3 @@ def read_secret(path: Path) -> str:
     if len(secret.splitlines()) > 1:
         raise ConfigurationError(f"{path} must hold one line, and that is the secret")
     return secret
-
-
-def trusting(ca_file: Path | None) -> ssl.SSLContext:
-    """Return TLS that trusts the authorities in a file (PEM), or without one those of the system.
-
-    Raises OSError, of which ssl.SSLError is one, when it cannot be read or holds none.
-    """
-    if ca_file is None or not ca_file.read_bytes().startswith(tuple(MARKS)):
-        return ssl.create_default_context(cafile=ca_file)
-    # OpenSSL passes over a certificate whose first line begins with a mark, and takes nothing but ASCII as text.
-    try:
-        held = read_text(ca_file).encode("ascii", "replace").decode()
-    except NotTextError:
-        raise ssl.SSLError("not text") from None
-    return ssl.create_default_context(cadata=held)

@@ -320,6 +320,7 @@ BODIES = {
     "/release": {"who": "an operator", "why": "a test", "expected": 1},
     "/refuse": {"who": "an operator", "why": "a test", "expected": 1},
     "/people/file": {"who": "an operator", "why": "a test", "person_id": "1"},
+    "acknowledge": {"who": "an operator", "why": "a test", "what": "file-late"},
     "/draft": {"who": "an operator", "why": "a test", "content": {}},
     "/a/ax": {"who": "an operator", "why": "a test", "decision": "same"},
 }

@@ -86,7 +86,10 @@ async def test_running_replicas_restore_what_a_departed_replica_had_replaced(rep
             await wait_for_issues(console, ("992", "settings"))
         await eventually(lambda: read_history(admin, "991"), lambda names: names[-2:] == ["Never stored", "North"])
         async with admin.begin() as connection:  # as a replica of an earlier release does when it starts
-            await connection.execute(text("INSERT INTO settings.revisions (part, starts_at) VALUES ('992', now())"))
+            removal = (
+                "INSERT INTO settings.revisions (part, starts_at) SELECT '992', max(starts_at) FROM settings.revisions"
+            )
+            await connection.execute(text(removal))
         await eventually(lambda: read_history(admin, "992"), lambda names: names == ["South", None, "South"])
         await wait_for_issues(console)
 

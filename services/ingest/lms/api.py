@@ -76,7 +76,7 @@ def _add_door(router: APIRouter, config: BridgeConfig, work: Work, archived: Arc
         if config.trust(vpd) is None:
             raise HTTPException(404, "this bridge does not serve that trust")
         try:
-            batch = read_batch(vpd, await body_of(request))
+            batch = read_batch(vpd, await body_of(request), work.clock.today())
         except TooManyError:
             raise HTTPException(413, f"a request may have {MOST} completions at most") from None
         return await answer(work, archived, vpd, "lms", batch)

@@ -19,7 +19,6 @@ CONSTRUCTORS = {
     *("httpx2.create_ssl_context", "ssl.create_default_context", "ssl.SSLContext"),
 }
 FACTORIES = {"shared/http_client.py", "shared/tls.py", "shared/tracing/spans.py"}
-NOT_YET = {"shared/saved/secrets.py"}
 
 
 @pytest.fixture(autouse=True)
@@ -86,4 +85,4 @@ def test_clients_and_tls_contexts_are_made_only_by_the_factories():
         for path in (ROOT / package).rglob("*.py")
         if list_calls(path.read_text()) & CONSTRUCTORS
     }
-    assert offenders - NOT_YET == FACTORIES, "use shared.http_client and shared.tls"
+    assert offenders == FACTORIES, "use shared.http_client and shared.tls"

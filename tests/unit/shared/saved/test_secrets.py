@@ -17,9 +17,10 @@ from shared.config.console import ConsoleSettings
 from shared.config.reading import read_settings
 from shared.config.secret_file import secret
 from shared.errors import ConfigurationError
-from shared.saved.secrets import read_key, read_secret, trusting
+from shared.saved.secrets import read_key, read_secret
 from shared.saved.text import NotTextError, text_of
 from shared.settings.secrets import with_secrets
+from shared.tls import create_ssl_context
 from shared.transport.remote import make_remote
 from tests.integration.transport.servers import make_authority
 
@@ -122,4 +123,4 @@ def test_a_secret_that_cannot_be_used_is_a_fault_of_its_setting(tmp_path: Path) 
 def test_every_authority_of_a_file_is_trusted_in_any_encoding(tmp_path: Path, encoding: str) -> None:
     both = [make_authority(tmp_path / name).file.read_text() for name in ("one", "two")]
     (tmp_path / "ca.pem").write_text("".join(both), encoding=encoding)
-    assert trusting(tmp_path / "ca.pem").cert_store_stats()["x509_ca"] == 2
+    assert create_ssl_context(tmp_path / "ca.pem").cert_store_stats()["x509_ca"] == 2
