@@ -115,10 +115,9 @@ CODED: Final = frozenset({"code", "withheld_code", "reason"})
 
 
 def name_actor(entry: Mapping[str, Any]) -> str:
-    """Return who did something, marked if nobody verified the name."""
-    if entry.get("credential") == VIA_CONSOLE:
-        return f"{entry['who']} (via the console)"
-    return f"{entry['who']} (self-declared)" if entry.get("self_declared") else str(entry["who"])
+    """Return who did something, marked if the name is self-declared and was not passed on by the console."""
+    is_marked = entry.get("self_declared") and entry.get("credential") != VIA_CONSOLE
+    return f"{entry['who']} (self-declared)" if is_marked else str(entry["who"])
 
 
 FILTERS: Final[dict[str, Callable[..., Any]]] = {
