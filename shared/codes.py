@@ -118,7 +118,7 @@ class LmsCode(Code):
     )
     L201 = (
         "L201",
-        "like the reference of somebody who is known, but for zeros at its beginning, which spreadsheets drop",
+        "like the reference of somebody who is known, but for zeros that spreadsheets drop or add",
         "Write the reference as it is known, or give a new person another one; then replay the record.",
     )
     L202 = (

@@ -11,3 +11,11 @@ NO_RESULT: Final = "#VALUE!"
 
 MERGED: Final = "#MERGED!"
 """Stands for a cell that is merged with the one to its left: the value may belong to either column."""
+
+_WHOLE_DECIMAL: Final = re.compile(r"([0-9]+)\.0+")
+
+
+def restore_whole_number(text: str) -> str:
+    """Return ``500001`` for ``500001.0``, as programs write an ID that they took for a number; other text as it is."""
+    match = _WHOLE_DECIMAL.fullmatch(text)
+    return match[1] if match else text

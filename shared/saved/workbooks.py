@@ -83,7 +83,7 @@ class Sheet:
 
 
 _cache: Final[dict[tuple[int, ...], tuple[Sheet, ...]]] = {}
-"""Workbooks that were used last, the newest at the end: files are split in turns, and opened again for each."""
+"""Workbooks that were read last, the newest at the end: files are split in turns, and opened again for each."""
 _reading: Final = threading.Lock()
 """Only one workbook is unpacked at a time, so that the peaks of two do not add up."""
 
@@ -91,11 +91,11 @@ _reading: Final = threading.Lock()
 def sheets_of(file: BinaryIO) -> tuple[Sheet, ...]:
     """Return the sheets that people see. Raises UnreadableFileError (L007, L008); OSError goes through."""
     identity = _identify(file)
+    if sheets := _cache.get(identity):  # without waiting for another workbook to be unpacked
+        return sheets
     with _reading:
-        sheets = _cache.pop(identity, None)
-        if sheets is None:
-            file.seek(0)
-            sheets = _read_book(file.read(MOST_BYTES + 1))
+        file.seek(0)
+        sheets = _cache.get(identity) or _read_book(file.read(MOST_BYTES + 1))
         if identity:
             _trim_cache()
             _cache[identity] = sheets

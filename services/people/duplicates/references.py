@@ -19,6 +19,7 @@ from shared.codes import LmsCode
 from shared.errors import RecordError
 from shared.facts import Version
 from shared.records import Batch, Record
+from shared.saved.spoilt import restore_whole_number
 
 _ENTITY: Final = "non_staff"
 _FIELD: Final = "reference"
@@ -98,7 +99,8 @@ def _check_person(record: Record, entries: _Entries) -> Record | RecordError:
 
 def _folded(reference: str) -> str:
     """Return what a reference has in common with those that may be meant by it."""
-    return reference.lower().lstrip("0") if reference.isdecimal() else reference.lower()
+    number = restore_whole_number(reference)
+    return number.lstrip("0") if number.isdecimal() else reference.lower()
 
 
 async def _load_known(connection: AsyncConnection, said: Sequence[Record]) -> tuple[_Known, _Entries]:
@@ -115,7 +117,8 @@ async def _load_known(connection: AsyncConnection, said: Sequence[Record]) -> tu
 _LOCK: Final = text("SELECT pg_advisory_xact_lock(hashtextextended(:key, 7))")
 
 _ALIKE: Final = text(
-    "WITH known AS MATERIALIZED (SELECT vpd, key, CASE WHEN key ~ '^[0-9]+$' THEN ltrim(key, '0') ELSE lower(key) END "
+    "WITH known AS MATERIALIZED (SELECT vpd, key, "
+    "CASE WHEN key ~ '^[0-9]+([.]0+)?$' THEN ltrim(split_part(key, '.', 1), '0') ELSE lower(key) END "
     "AS folded FROM people.facts WHERE vpd = ANY(CAST(:vpd AS text[])) AND entity = 'non_staff') "
     "SELECT k.vpd, k.key, k.folded, f.file, f.file_no, f.line, f.data FROM known k "
     "JOIN unnest(CAST(:vpd AS text[]), CAST(:folded AS text[])) AS t(vpd, folded) USING (vpd, folded) "

@@ -11,7 +11,7 @@ from shared.lms.files.times import times_of
 from shared.lms.files.wrong import LONGEST_TEXT, Wrong
 from shared.saved.addresses import is_address
 from shared.saved.code_pages import is_garbled_name
-from shared.saved.spoilt import SPOILT
+from shared.saved.spoilt import SPOILT, restore_whole_number
 from shared.saved.typed import plain
 
 KINDS: Final = frozenset({"volunteer", "student", "bank", "honorary", "other"})
@@ -52,6 +52,8 @@ class NonStaffReading:
         fields["action"] = fields["action"] or "put"
         if not fields["kind"]:
             del fields["kind"]
+        if "organisation_id" in fields:
+            fields["organisation_id"] = restore_whole_number(fields["organisation_id"])
         wrong += self._words(fields)
         wrong += self._days(fields)
         needed = NEEDED if fields["action"] == "put" else NEEDED[:1]

@@ -12,7 +12,7 @@ from shared.lms.files.profile import LmsProfile
 from shared.lms.files.subjects import MANDATORY, WITHDRAWN
 from shared.lms.files.times import times_of
 from shared.lms.files.wrong import LONGEST_TEXT, Wrong
-from shared.saved.spoilt import SPOILT
+from shared.saved.spoilt import SPOILT, restore_whole_number
 from shared.saved.typed import plain
 
 _TAKEN_BACK: Final = {"yes": "yes", "true": "yes", "1": "yes", "no": "", "false": "", "0": ""}
@@ -101,6 +101,7 @@ class Reading:
         if said is None:
             return
         if self._profile.person == "person_id":
+            said = restore_whole_number(said)
             fields["user_idnumber"] = f"{self._vpd}-{said}" if self._vpd else said
             return
         vpd, _, person_id = said.partition("-")

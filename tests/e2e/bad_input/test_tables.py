@@ -199,3 +199,9 @@ async def test_a_change_of_name_and_address_goes_through(trust):
     put_list(trust, "married.csv", PEOPLE + "D-1,student,Idris,Fabricant,if@home.example,,05/01/2026\n")
     assert (await trust.night())["dead_letters"] == {}
     assert list_names(trust) == [("Idris", "Fabricant")]
+
+
+async def test_a_known_reference_written_as_a_decimal_makes_no_second_account(trust):
+    put_list(trust, "list.csv", PEOPLE + IDRIS.replace("D-1", "47") + IDRIS.replace("D-1", "47.0"))
+    assert (await trust.night())["dead_letters"] == {"L201": 1}
+    assert list_names(trust) == [("Idris", "Exemplar")]

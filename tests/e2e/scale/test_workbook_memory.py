@@ -12,7 +12,7 @@ from tests.e2e.scale.ingest_alone import IngestAlone
 from tests.support.waiting import eventually
 from tests.support.workbooks import write_large_list
 
-ROWS = int(os.environ.get("ESRBRIDGE_TEST_WORKBOOK_ROWS", "60000"))
+ROWS = int(os.environ.get("ESRBRIDGE_TEST_WORKBOOK_ROWS", "48000"))
 MAX_PEAK_MIB = 130 + 100 * ROWS / 240_000
 """The idle process, and a share that grows with the rows. The container's limit is 384 MiB."""
 

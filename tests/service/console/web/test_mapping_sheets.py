@@ -163,3 +163,8 @@ async def test_the_draft_names_the_columns_that_were_ignored(site: Web) -> None:
     answer = await put(site, b"Competence ID,Certification in the LMS,Review\n3100003,SGA2,31/03/2026\n")
     assert answer.status_code == 303
     assert "by sheet (these columns are ignored: C ('Review'))" in str(site.posted).replace("\\", "")
+
+
+def test_a_competence_id_written_as_a_decimal_is_a_whole_number() -> None:
+    content = b"Competence ID,Certification in the LMS\n100.0,FIRE\n"
+    assert [row.competence_id for row in read(content, MappingSet(), NAMES).mappings] == ["100"]

@@ -14,7 +14,7 @@ from shared.config.mappings import MappingSet, Row
 from shared.saved.days import MonthFirstDetector
 from shared.saved.headings import Heading, Headings
 from shared.saved.rows import UnreadableFileError
-from shared.saved.spoilt import SPOILT
+from shared.saved.spoilt import SPOILT, restore_whole_number
 from shared.saved.tables import Table, Written, open_table
 
 Json = dict[str, Any]
@@ -106,6 +106,7 @@ def _read_values(table: Table, faults: list[str]) -> Iterator[tuple[int, dict[st
         values = {name: _cell(line.cells, table.columns.get(heading)) for name, heading in _FIELDS.items()}
         if not values["certification"]:
             continue
+        values["competence_id"] = restore_whole_number(values["competence_id"])
         for name in _DAYS:
             order.add(values[name], f"row {line.line}, {_FIELDS[name]}")
         days = {name: typed_day(values[name]) for name in _DAYS if values[name]}

@@ -1,6 +1,8 @@
 """Tables that could be misread without a word: each is read correctly, or the fault or warning names the cause."""
 
 import json
+from dataclasses import replace
+from datetime import date
 
 import pytest
 
@@ -160,3 +162,18 @@ def test_an_unexpected_error_in_one_row_is_a_fault_of_that_row(check, monkeypatc
     monkeypatch.setattr("shared.lms.files.non_staff.plain", fail_on_rowan)
     _, faults, rows = check(f"{PEOPLE}\nV-2,bank,Rowan,Mockford,02/01/2026\n{FERN}\n")
     assert (list_places(faults), "Rowan" in faults[0].text, len(rows)) == ([("UNEXPECTED", 2, None)], False, 2)
+
+
+def test_ids_of_esr_that_a_program_wrote_as_decimals_are_whole_numbers(check):
+    assert check(f"{PEOPLE},organisation_id\n{FERN},500001.0\n")[2][0]["organisation_id"] == "500001"
+    _, _, rows = check(f"{COMPLETIONS}\nC1,9000001.0,FIRE,01/03/2026\n", replace(own_profile(), person="person_id"))
+    assert rows[0]["user_idnumber"] == "9000001"
+
+
+def test_a_request_with_a_completion_in_the_future_is_refused():
+    completion = {"reference": "A", "person_id": "1", "certification_idnumber": "FIRE", "completed_at": "05/03/2026"}
+    body = json.dumps({"completions": [completion]}).encode()
+    assert [(fault.code, fault.field) for fault in read_batch("999", body, date(2026, 3, 3))] == [
+        ("L110", "completed_at")
+    ]
+    assert read_batch("999", body, date(2026, 3, 4)).records == 1
