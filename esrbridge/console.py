@@ -29,7 +29,7 @@ from shared.clock import Clock
 from shared.config import load_config
 from shared.config.reading import read_settings
 from shared.errors import ConfigurationError
-from shared.http_client import create_internal_client
+from shared.network.http_client import create_internal_client
 from shared.nights.api import make_nights_router
 from shared.service.attention import make_attention_router
 from shared.settings.parts import parts_of

@@ -6,7 +6,7 @@ from fastapi import FastAPI
 from esrbridge.embedded import Bridge
 from services.console.notices.desk import NoticeDesk
 from services.console.web.reads import Reads
-from shared.http_client import create_internal_client
+from shared.network.http_client import create_internal_client
 from shared.service.attention import make_attention_router
 
 

@@ -7,8 +7,8 @@ from typing import Any
 import httpx2
 
 from shared.errors import BridgeError, ConfigurationError
-from shared.http_client import create_internal_client
-from shared.tls import describe_failure
+from shared.network.http_client import create_internal_client
+from shared.network.tls import describe_failure
 
 
 async def ask(url: str, vpd: str, method: str, path: str, **options: Any) -> Any:  # noqa: ANN401 - JSON

@@ -9,11 +9,11 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Final
 
-from services.competency import answers, listed, queue, store
+from services.competency import answers, queue, store
 from services.competency.comparison.round import Comparing
 from services.competency.compliance import store as compliance
 from services.competency.deriver import NO_CAUSE, Deriver, Mappings
-from services.competency.mappings import versions
+from services.competency.mappings import listed, versions
 from services.competency.mappings.desk import MappingDesk
 from services.competency.meaning.catalogue import names_of
 from services.competency.reading import deletion_of, fact_of

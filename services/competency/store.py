@@ -9,7 +9,7 @@ from sqlalchemy import func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.domain import Catalogue, Decision, Definition, Known
-from services.competency.listed import listed
+from services.competency.mappings.listed import listed
 from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEMA
 from shared.config.mappings import MappingSet
 from shared.events import Person

@@ -109,12 +109,12 @@ def build(context: Context) -> Component:
         work=work,
         consumers=(Consumer(context.broker, QUEUE, accounts.on_outcomes, work.give_up, lanes=context.lanes),),
         jobs=(
-            Job(reingest.JOB, restored.run, lambda: restored.waiting, seldom=True),
             Job(JOB, collector.run, lambda: collector.waiting),
             Job(completions.JOB, moodle.run, lambda: moodle.waiting),
             Job(listing.JOB, competencies.run, lambda: competencies.waiting),
             Job(standings.JOB, totara.run, lambda: totara.waiting),
             Job("door", restored.precede(door.run)),
+            Job(reingest.JOB, restored.run, lambda: restored.waiting, seldom=True),
             Job(regain.JOB, lost.run, lambda: lost.waiting, seldom=True),
             Job("judge", restored.precede(judge.run), prompt=True),
             Job("split", split.run, prompt=True),

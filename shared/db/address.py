@@ -13,7 +13,7 @@ from sqlalchemy.engine import URL, make_url
 from sqlalchemy.exc import ArgumentError
 
 from shared.errors import ConfigurationError
-from shared.tls import create_ssl_context
+from shared.network.tls import create_ssl_context
 
 _OF_LIBPQ: Final = frozenset(
     {

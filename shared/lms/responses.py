@@ -9,7 +9,7 @@ import httpx2
 
 from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.finding import Finding
-from shared.tls import UNTRUSTED_FINDING, describe_failure, find_verification_error
+from shared.network.tls import UNTRUSTED_FINDING, describe_failure, find_verification_error
 
 MAX_RETRY_AFTER_SECONDS: Final = 3600.0
 """One wrong header must not stop a trust for days; a site that needs longer says so again."""

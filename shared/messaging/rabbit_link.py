@@ -20,7 +20,7 @@ from yarl import URL
 
 from shared.errors import BrokerUnavailableError
 from shared.messaging.deliveries import Deliveries, Take
-from shared.tls import CaFileError, ca_bundle_path, describe_failure
+from shared.network.tls import CaFileError, ca_bundle_path, describe_failure
 
 DEADLINE: Final = 30.0
 """Seconds any one conversation with the broker may take before it counts as unavailable."""

@@ -18,6 +18,7 @@ from shared.db.engine import Reader, make_engine
 from shared.db.unit import Work
 from shared.errors import ConfigurationError, DatabaseRefusedError, StorageUnavailableError, TransientError
 from shared.messaging.rabbitmq import RabbitBroker
+from shared.network.tls import describe_failure, find_verification_error
 from shared.service.at_work import AtWork
 from shared.service.component import Build, Component, Context
 from shared.service.loops import Loops
@@ -28,7 +29,6 @@ from shared.service.web import Waking, make_face
 from shared.settings.first import refuse_the_hopeless
 from shared.settings.follower import FileFollower, Fixed
 from shared.telemetry import configure_logging
-from shared.tls import describe_failure, find_verification_error
 from shared.tracing.tracer import TRACER
 from shared.transient import code_of, is_transient, reason, sqlstate
 

@@ -15,8 +15,8 @@ from pydantic_settings import BaseSettings, SettingsConfigDict
 from shared.clock import Clock, FixedClock, SystemClock
 from shared.config import explain
 from shared.errors import ConfigurationError
+from shared.network.tls import check_ca_file
 from shared.saved.secrets import read_key
-from shared.tls import check_ca_file
 
 Url = Annotated[str, StringConstraints(min_length=1, strip_whitespace=True)]
 

@@ -10,8 +10,8 @@ from shared.config.connections import Connection
 from shared.config.reading import TrustSection
 from shared.config.secret_file import Sender, read_sender_tokens
 from shared.errors import ConfigurationError
+from shared.network.tls import create_ssl_context
 from shared.saved.secrets import read_secret
-from shared.tls import create_ssl_context
 from shared.transport.remote import make_remote
 
 Use = tuple[str, Callable[[], object]]

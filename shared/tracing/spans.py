@@ -12,8 +12,8 @@ from opentelemetry.sdk.trace.export import BatchSpanProcessor
 from opentelemetry.sdk.trace.id_generator import RandomIdGenerator
 from opentelemetry.trace import SpanContext, TraceFlags
 
-from shared.http_client import find_proxy
-from shared.tls import ca_bundle_path
+from shared.network.http_client import find_proxy
+from shared.network.tls import ca_bundle_path
 
 _KEPT = TraceFlags(TraceFlags.SAMPLED)
 

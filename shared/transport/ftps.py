@@ -17,8 +17,8 @@ from shared.errors import (
     TransportUnavailableError,
     TransportUntrustedError,
 )
+from shared.network.tls import create_ssl_context, describe_failure
 from shared.saved.secrets import read_secret
-from shared.tls import create_ssl_context, describe_failure
 from shared.transport.aside import Aside
 from shared.transport.ftp_client import DataSocket, FtpClient, wire
 from shared.transport.local import opened, read_block

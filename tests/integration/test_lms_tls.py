@@ -103,7 +103,7 @@ async def test_every_http_client_says_that_a_certificate_is_not_trusted(authorit
 @pytest.mark.parametrize("variable", ["ESRBRIDGE_CA_FILE", "SSL_CERT_FILE"])
 async def test_own_authorities_are_trusted_beside_the_public_ones(variable, tmp_path, monkeypatch) -> None:
     public, own, renewed = (make_authority(tmp_path / name) for name in ("public", "own", "renewed"))
-    monkeypatch.setattr("shared.tls.SYSTEM_BUNDLES", (public.file,))
+    monkeypatch.setattr("shared.network.tls.SYSTEM_BUNDLES", (public.file,))
     monkeypatch.setenv(variable, str(own.file))
     for signer in (public, own, renewed):
         if signer is renewed:  # without a restart

@@ -34,6 +34,9 @@ database:
   services: {}
   # Address of the database with the login of its owner, who may create roles. Only the migration reads it.
   admin: {secret: esrbridge-admin, key: database_url}
+  # Prefix of the services' roles, for a second installation on one PostgreSQL server. The logins in `secret` must use it
+  # too. Empty: the database keeps its prefix, and a new one gets `esrbridge`.
+  rolePrefix: ""
 
 # Address of RabbitMQ with a login.
 broker: {secret: esrbridge-broker, key: broker_url}

@@ -9,9 +9,9 @@ from sqlalchemy import Row, select
 
 from services.competency import queue, store
 from services.competency.deriver import Deriver
-from services.competency.listed import listed, seen
 from services.competency.mappings import versions
 from services.competency.mappings.checking import check
+from services.competency.mappings.listed import listed, seen
 from services.competency.mappings.preview import Preview, changed_rows
 from services.competency.mappings.proposal import proposal_of
 from services.competency.mappings.proposing import propose

@@ -16,7 +16,6 @@ from starlette.staticfiles import StaticFiles
 from services.console.web.access.oidc import Provider
 from services.console.web.headers import SecurityHeaders
 from services.console.web.pages import (
-    acknowledge,
     audit,
     duplicates,
     files,
@@ -31,11 +30,11 @@ from services.console.web.pages import (
     runs,
     settings,
     sign_in,
-    tonight,
 )
 from services.console.web.pages.completions import nights as completions
 from services.console.web.pages.compliance import board as compliance
 from services.console.web.pages.mappings import versions as mappings
+from services.console.web.pages.overview import acknowledge, tonight
 from services.console.web.site import HERE, Page, Site, Visit, endpoint, error_page
 from shared.config import BridgeConfig
 from shared.errors import ConfigurationError, TransientError

@@ -12,9 +12,9 @@ import httpx2
 
 from shared.config.console import ServiceAddresses
 from shared.errors import BridgeError
-from shared.http_client import create_internal_client
+from shared.network.http_client import create_internal_client
+from shared.network.tls import describe_failure
 from shared.service.credentials import get_relay_headers
-from shared.tls import describe_failure
 
 SECONDS: Final = 10.0
 PATIENCE: Final = 120.0

@@ -28,10 +28,10 @@ from shared.clock import LONDON
 from shared.config import TrustConfig
 from shared.config.secret_file import secret
 from shared.db.unit import Work
-from shared.http_client import create_external_transport
 from shared.lms.files import FIELDS
 from shared.lms.moodle.call import MoodleCall
 from shared.lms.throttle import Throttled
+from shared.network.http_client import create_external_transport
 from shared.transport.rounds import Done, Line, Pace, Rounds
 
 JOB: Final = "moodle-completions"

@@ -12,9 +12,9 @@ from shared.config import TrustConfig
 from shared.config.secret_file import secret
 from shared.db.unit import Work
 from shared.errors import LmsUnavailableError
-from shared.http_client import create_external_transport
 from shared.lms.moodle.call import MoodleCall
 from shared.lms.throttle import Throttled
+from shared.network.http_client import create_external_transport
 from shared.transport.rounds import Done, Line, Pace, Rounds
 
 JOB: Final = "moodle-competencies"

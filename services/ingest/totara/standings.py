@@ -26,10 +26,10 @@ from services.ingest.totara.listing import tell_changed
 from shared.config import TrustConfig
 from shared.config.secret_file import secret
 from shared.db.unit import Unit, Work
-from shared.http_client import create_external_transport
 from shared.lms.files import HISTORY
 from shared.lms.throttle import Throttled
 from shared.lms.totara.plugin import Plugin, plugin_of
+from shared.network.http_client import create_external_transport
 from shared.transport.rounds import Done, Line, Pace, Rounds
 
 JOB: Final = "totara-standings"

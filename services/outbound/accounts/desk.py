@@ -16,6 +16,7 @@ from shared.choices import MOST_ROWS
 from shared.db.unit import Work
 from shared.errors import DecisionError
 from shared.events import PersonLinked
+from shared.service.credentials import describe_credential
 
 Verdict = Literal["link", "new", "undo"]
 VERDICTS: Final[tuple[Verdict, ...]] = get_args(Verdict)
@@ -151,6 +152,7 @@ async def decisions(
             "subject": row.subject,
             "decision": row.decision,
             "who": row.who,
+            **describe_credential(row.credential),
             "why": row.why,
             "at": row.decided_at.isoformat(),
             "details": row.details,

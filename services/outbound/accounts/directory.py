@@ -19,7 +19,7 @@ from ldap3.utils.conv import escape_filter_chars
 
 from shared.config.accounts import DirectorySettings
 from shared.errors import ConfigurationError, DirectoryUnavailableError
-from shared.tls import (
+from shared.network.tls import (
     UNTRUSTED_FINDING,
     create_ssl_context,
     describe_failure,

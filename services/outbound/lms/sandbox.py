@@ -18,8 +18,8 @@ from services.outbound.lms.port import (
     Sought,
 )
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
-from shared.http_client import create_external_client
 from shared.lms.responses import create_connection_error, raise_for_refusal
+from shared.network.http_client import create_external_client
 
 DEADLINE: Final = 30.0
 AT_ONCE: Final = 200

@@ -21,9 +21,9 @@ from shared.clock import Clock
 from shared.config import TrustConfig
 from shared.config.lms import Driver
 from shared.config.secret_file import secret
-from shared.http_client import create_external_transport
 from shared.lms.throttle import Throttled
 from shared.lms.totara.plugin import Plugin, plugin_of
+from shared.network.http_client import create_external_transport
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,10 +13,10 @@ from urllib.parse import urlencode
 import httpx2
 
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
-from shared.http_client import create_external_client
 from shared.lms.finding import Finding
 from shared.lms.moodle import errors
 from shared.lms.responses import check_status, create_connection_error, describe_redirect
+from shared.network.http_client import create_external_client
 
 Verdict = Literal["done", "refused", "conflict", "odd", "lost", "barred"]
 

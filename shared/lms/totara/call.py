@@ -9,10 +9,10 @@ import httpx2
 
 from shared.config.lms import LmsSettings
 from shared.errors import BridgeError, LmsMisconfiguredError, LmsUnavailableError
-from shared.http_client import create_external_client
 from shared.lms.responses import TOO_LARGE, create_connection_error, describe_redirect, raise_for_refusal
 from shared.lms.totara.replies import LOST, TOKEN, UNTOLD, Reply, read_reply
-from shared.tls import describe_failure
+from shared.network.http_client import create_external_client
+from shared.network.tls import describe_failure
 
 TOKEN_PATH: Final = "/totara/oauth2/token.php"  # noqa: S105 - a path
 API_PATH: Final = "/api/graphql.php"

@@ -6,8 +6,8 @@ from pathlib import Path
 import httpx2
 import pytest
 
-from shared.http_client import create_external_client, find_proxy
-from shared.tls import describe_failure
+from shared.network.http_client import create_external_client, find_proxy
+from shared.network.tls import describe_failure
 
 ROOT = Path(__file__).parents[3]
 PROXY = "http://proxy.example:3128"
@@ -18,7 +18,7 @@ CONSTRUCTORS = {
     *("requests.Session", "urllib.request.urlopen", "http.client.HTTPConnection", "http.client.HTTPSConnection"),
     *("httpx2.create_ssl_context", "ssl.create_default_context", "ssl.SSLContext"),
 }
-FACTORIES = {"shared/http_client.py", "shared/tls.py", "shared/tracing/spans.py"}
+FACTORIES = {"shared/network/http_client.py", "shared/network/tls.py", "shared/tracing/spans.py"}
 
 
 @pytest.fixture(autouse=True)
@@ -85,4 +85,4 @@ def test_clients_and_tls_contexts_are_made_only_by_the_factories():
         for path in (ROOT / package).rglob("*.py")
         if list_calls(path.read_text()) & CONSTRUCTORS
     }
-    assert offenders == FACTORIES, "use shared.http_client and shared.tls"
+    assert offenders == FACTORIES, "use shared.network.http_client and shared.network.tls"

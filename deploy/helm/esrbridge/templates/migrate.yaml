@@ -23,7 +23,7 @@ spec:
       containers:
         - name: migrate
           args: [migrate]
-          {{- include "esrbridge.container" (dict "root" $ "resources" .Values.migrate.resources "env" dict) | nindent 10 }}
+          {{- include "esrbridge.container" (dict "root" $ "resources" .Values.migrate.resources "env" (dict "ESRBRIDGE_ROLE_PREFIX" .Values.database.rolePrefix)) | nindent 10 }}
           volumeMounts:
             {{- include "esrbridge.mounts" $ | nindent 12 }}
       volumes:

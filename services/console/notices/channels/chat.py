@@ -10,8 +10,8 @@ from typing import Any, Final
 from services.console.notices.channels.failures import NOT_SENT, TIMEOUT_SECONDS, DeliveryFailure
 from services.console.notices.words import Text
 from shared.errors import ConfigurationError
+from shared.network.tls import NOT_TRUSTED, ca_bundle_path
 from shared.saved.secrets import read_secret
-from shared.tls import NOT_TRUSTED, ca_bundle_path
 
 MAX_BODY_CHARACTERS: Final = 20_000
 """Teams drops a message of more than about 28 kB."""

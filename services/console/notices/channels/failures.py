@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from typing import Final, Self
 
 from shared.errors import ConfigurationError
-from shared.tls import describe_failure
+from shared.network.tls import describe_failure
 
 TIMEOUT_SECONDS: Final = 20.0
 """How long a server may take to respond."""

@@ -17,8 +17,8 @@ from services.console.notices.channels.threads import run_in_own_thread
 from services.console.notices.words import Text
 from shared.config.notices import MailServer
 from shared.errors import ConfigurationError
+from shared.network.tls import get_shared_ssl_context
 from shared.saved.secrets import read_secret
-from shared.tls import get_shared_ssl_context
 
 MAX_CONNECTIONS: Final = 3
 """Microsoft 365 allows no more for one mailbox."""

@@ -13,7 +13,7 @@ from standardwebhooks.webhooks import Webhook
 from services.console.notices.channels.failures import TIMEOUT_SECONDS, DeliveryFailure
 from services.console.notices.words import Text
 from shared.errors import ConfigurationError
-from shared.http_client import create_external_client
+from shared.network.http_client import create_external_client
 from shared.saved.secrets import read_secret
 
 SECRET_PREFIX: Final = "whsec_"  # noqa: S105 - marks a base64 key

@@ -22,8 +22,8 @@ from services.console.web.access.rights import Caller, granted
 from services.console.web.access.sessions import Begun
 from shared.config.console import ConsoleSettings, Grant, SignIn
 from shared.errors import BridgeError, ConfigurationError
-from shared.http_client import create_external_client
-from shared.tls import describe_failure
+from shared.network.http_client import create_external_client
+from shared.network.tls import describe_failure
 
 ALGORITHMS: Final = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA"]
 SECONDS: Final = 10.0

@@ -17,10 +17,10 @@ from shared.config.console import ConsoleSettings
 from shared.config.reading import read_settings
 from shared.config.secret_file import secret
 from shared.errors import ConfigurationError
+from shared.network.tls import create_ssl_context
 from shared.saved.secrets import read_key, read_secret
 from shared.saved.text import NotTextError, text_of
 from shared.settings.secrets import with_secrets
-from shared.tls import create_ssl_context
 from shared.transport.remote import make_remote
 from tests.integration.transport.servers import make_authority
 

@@ -1,7 +1,7 @@
 """The one place where HTTP clients are made.
 
 External calls (an LMS, the identity provider, webhooks) follow ``HTTP_PROXY``, ``HTTPS_PROXY``, ``ALL_PROXY`` and
-``NO_PROXY``. Internal calls carry the shared API token and never use a proxy. Both trust what ``shared.tls`` trusts,
+``NO_PROXY``. Internal calls carry the shared API token and never use a proxy. Both trust what ``shared.network.tls`` trusts,
 and neither follows redirects.
 """
 
@@ -14,7 +14,7 @@ from urllib.request import getproxies_environment
 import httpx2
 
 from shared.errors import ConfigurationError
-from shared.tls import get_shared_ssl_context
+from shared.network.tls import get_shared_ssl_context
 
 _DEFAULT_PORTS: Final = {"http": 80, "https": 443}
 _POOLED: Final = httpx2.Limits(max_connections=100, max_keepalive_connections=20)

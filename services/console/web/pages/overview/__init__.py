@@ -1,0 +1,1 @@
+"""The first pages: last night, what needs attention, and its acknowledgement."""

@@ -1,0 +1,1 @@
+"""Outgoing connections: trusted certificate authorities, proxies and HTTP clients."""
