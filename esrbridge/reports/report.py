@@ -63,6 +63,7 @@ async def _trust(bridge: Seen, books: Mapping[str, NightBook], trust: TrustConfi
         parked = await competency.parked(connection, vpd)
     async with readers["outbound"].trust(vpd) as connection:
         counts = await outbound.counts(connection, vpd)
+        account_warnings = await outbound.count_account_warnings(connection, vpd)
         questions = await open_questions(connection, vpd)
         site = (await standing.load(connection, [vpd]))[vpd]
     async with readers["confirmations"].trust(vpd) as connection:
@@ -88,7 +89,7 @@ async def _trust(bridge: Seen, books: Mapping[str, NightBook], trust: TrustConfi
         "acknowledged": [item.as_json() for item in acknowledged],
         "people": states,
         "accounts": counts["accounts"],
-        "account_warnings": counts["account_warnings"],
+        "account_warnings": account_warnings,
         "operator": questions,
         "findings": [{"code": one.code, "sentence": one.sentence} for one in site.findings],
         "certifications": counts["certification"],

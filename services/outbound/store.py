@@ -7,7 +7,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.schema import COMPLETIONS, DELIVERIES, METADATA, SCHEMA
 
-__all__ = ["METADATA", "SCHEMA", "counts"]
+__all__ = ["METADATA", "SCHEMA", "count_account_warnings", "counts"]
 
 
 async def counts(connection: AsyncConnection, vpd: str) -> dict[str, dict[str, int]]:
@@ -24,7 +24,6 @@ async def counts(connection: AsyncConnection, vpd: str) -> dict[str, dict[str, i
     )
     found: dict[str, dict[str, int]] = {
         "accounts": {row.state: row.number for row in accounts},
-        "account_warnings": {row.code: row.number for row in await connection.execute(_ACCOUNT_WARNINGS, {"vpd": vpd})},
         "certification": {},
         "evidence": {},
         "completions": {row.state: row.number for row in completions},
@@ -32,6 +31,11 @@ async def counts(connection: AsyncConnection, vpd: str) -> dict[str, dict[str, i
     for row in deliveries:
         found[row.kind][row.state] = row.number
     return found
+
+
+async def count_account_warnings(connection: AsyncConnection, vpd: str) -> dict[str, int]:
+    """Return how many open accounts have a substituted value, by the warning's code."""
+    return {row.code: row.number for row in await connection.execute(_ACCOUNT_WARNINGS, {"vpd": vpd})}
 
 
 _ACCOUNT_WARNINGS: Final = text(

@@ -1,6 +1,6 @@
 """Substitutes for values that Totara or Moodle would refuse, so that nobody goes without an account. No I/O here.
 
-One set of rules serves every driver: a trust that changes its channel keeps its accounts as they are.
+One set of rules serves both: a trust that changes its channel keeps its accounts as they are.
 """
 
 import re
@@ -11,16 +11,18 @@ from services.outbound.lms.moodle.accounts.rules import LENGTHS, PROTECTED, is_e
 from services.outbound.lms.port import Account
 from services.outbound.wanted import NO_MAIL_DOMAIN
 from shared.codes import AccountCode
+from shared.config.lms import Driver
 from shared.saved.transliteration import transliterate
 
 NO_NAME: Final = "-"
+_DRIVERS_WITHOUT_RULES: Final = ("files", "sandbox")
 
 _NOT_IN_USERNAME: Final = re.compile(r"[^-._@a-z0-9]")
 _NOT_IN_NAME: Final = re.compile(r"[\x00-\x1f\x7f<>]")
 
 
 def substitute_refused_values(
-    wanted: Account, current: Account | None, preferred_name: str = ""
+    wanted: Account, current: Account | None, preferred_name: str, driver: Driver
 ) -> tuple[Account, list[AccountCode]]:
     """Return the account as an LMS takes it, and a warning for each kind of substitute.
 
@@ -30,6 +32,8 @@ def substitute_refused_values(
     if not wanted.first_name.strip():
         wanted = replace(wanted, first_name=preferred_name.strip() or NO_NAME)
         warnings.add(AccountCode.A101)
+    if driver in _DRIVERS_WITHOUT_RULES:
+        return wanted, sorted(warnings)
     changes = {}
     for field, code, substitute in (
         ("username", AccountCode.A102, _clean_username(wanted)),

@@ -323,6 +323,18 @@ async def test_a_batch_with_faults_is_refused_whole_and_every_fault_is_listed_wi
     assert "Canary" not in str(said)
 
 
+async def test_a_batch_with_impossible_dates_is_refused(serve: Serve) -> None:
+    dates = [{"completed_at": "1970-01-01"}, {"completed_at": "2962-03-01"}, {"expires_on": "1970-01-01"}]
+    async with serve("ingest") as running:
+        items = [item("921", number, **changes) for number, changes in enumerate(dates)]
+        refusal = await post(running, "921", *items, status=422)
+    assert [(fault["code"], fault["field"]) for fault in refusal["faults"]] == [
+        ("L110", "completed_at"),
+        ("L110", "completed_at"),
+        ("L110", "expires_on"),
+    ]
+
+
 @pytest.mark.parametrize("body", [b"", b"{", b'{"completions": []}', b"[" * 100_000, b"\xff\xfe{"])
 async def test_what_is_no_batch_at_all_is_l005(serve: Serve, body: bytes, tmp_path: Path) -> None:
     async with serve("ingest") as running:
