@@ -55,7 +55,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: files refused as a whole: {{ $value }} ({{ $labels.code }})"
-          description: "Correct the profile and check the file again, or have its sender correct it."
+          description: "Have it sent again, or correct the profile and recheck it, or discard it."
           runbook_url: docs/operating.md#files-that-wait-for-somebody
       - alert: FileStuck
         expr: >-
@@ -177,7 +177,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: replays of dead letters that are {{ $labels.code }}: {{ $value }}"
-          description: "Approve it; or mend the cause and resume it."
+          description: "Approve it, or fix the cause and resume it."
           runbook_url: docs/operating.md#many-records-failed-for-one-reason
       - alert: DuplicatesSuspected
         expr: >-
@@ -289,3 +289,14 @@ groups:
           summary: "Trust {{ $labels.vpd }}: uploaded training that the LMS does not show: {{ $value }}"
           description: "Check that the files are submitted, and read the LMS's import log."
           runbook_url: docs/attention.md#training-is-missing-on-the-other-side
+      - alert: CompletionsParked
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="completions-parked"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: completions that wait for an unknown person: {{ $value }}"
+          description: "Check the learner's ID number in the LMS."
+          runbook_url: docs/attention.md#a-completion-waits-for-its-person

@@ -85,7 +85,7 @@ async def _trust(bridge: Seen, books: Mapping[str, NightBook], trust: TrustConfi
         "alarms": alarms,
         "requests": requests,
         "late_steps": late_steps,
-        "needs_somebody": [one.told for one in matters if not one.passes(now)],
+        "needs_somebody": [issue.told for issue in matters if issue.what is What.FILE_HELD or not issue.passes(now)],
         "acknowledged": [item.as_json() for item in acknowledged],
         "people": states,
         "accounts": counts["accounts"],
@@ -117,7 +117,6 @@ def needs_attention(trust: dict[str, Any]) -> bool:
     unfinished = (
         (trust["accounts"].get("waiting"), {What.LMS_WAITS, What.ACCOUNTS_MISSING, What.MATCHES, What.SUSPENSIONS}),
         (trust["dead_letters"], {What.DEAD_LETTERS}),
-        ("held" in statuses, {What.FILE_HELD}),
         (statuses - {"complete", "discarded", "held", "quarantined", "refused"}, {What.FILE_STUCK, What.FILE_LOST}),
     )
     return any(work and acknowledged.isdisjoint(causes) for work, causes in unfinished)

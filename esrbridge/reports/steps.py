@@ -23,8 +23,9 @@ SHOWN_BY: Final[Mapping[What, tuple[str, str]]] = {
     What.DEAD_LETTERS: ("dead groups", "console"),
     What.REPLAYS: ("dead runs", "console"),
     What.DUPLICATES: ("people duplicates", "people"),
-    What.FULL_FILE_NEEDED: ("files list", "ingest"),
-    What.NOTHING_MAPPED: ("mappings show", "competency"),
+    What.FULL_FILE_NEEDED: ("files request", "ingest"),
+    What.COMPLETIONS_PARKED: ("files list", "ingest"),
+    What.NOTHING_MAPPED: ("mappings proposal", "competency"),
     What.MAPPING_DRAFT: ("mappings preview", "competency"),
     What.MISSING_IN_ESR: ("completions differences", "competency"),
     What.RESTRICTION: ("people restriction show", "people"),
@@ -38,4 +39,5 @@ def next_step(what: str, target: str, vpd: str) -> str:
         return ""
     command, service = SHOWN_BY[What(what)]
     where = service.upper() if is_url(target) and service != "console" else shlex.quote(target)
-    return f"esrbridge {command} {where} --trust {vpd}"
+    reason = " --why REASON" if what == What.FULL_FILE_NEEDED else ""
+    return f"esrbridge {command} {where} --trust {vpd}{reason}"

@@ -8,6 +8,8 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.domain import FEED
+from services.ingest.schema import WITH_PARKED_COMPLETIONS
+from shared.accounting import Fate
 from shared.attention.matters import Matter, What
 from shared.config import TrustConfig
 from shared.esr.faults import FileCode
@@ -19,6 +21,12 @@ STUCK_AFTER: Final = "1 hour"
 FULL_FILE_DUE_AFTER: Final = "2 days"
 """After the time that a requested full file is to show. A request that is older has not been met."""
 
+CORRECTED_WITHIN: Final = "12 hours"
+"""A file of completions that comes later under the same name is the next export, not a correction."""
+
+PARKED_TOO_LONG: Final = "7 days"
+"""ESR may send a new starter some days after their first training."""
+
 
 async def matters(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:
     """Return what of each trust's files waits for somebody."""
@@ -29,11 +37,16 @@ async def matters(connection: AsyncConnection, trusts: Sequence[TrustConfig], no
 _OURS: Final = "vpd = ANY(CAST(:vpd AS text[]))"
 _AT_WORK: Final = "'received', 'checked', 'ready', 'splitting', 'split'"
 
+_HAS_ITS_ROWS: Final = (
+    "(f.origin <> 'lms' OR f.kind <> 'completions' "
+    f"OR o.records >= f.records AND o.received_at < f.received_at + interval '{CORRECTED_WITHIN}')"
+)
+
 # The file came again, or a later full file says everything that it said. A faulty file may have no number.
 _REPLACED: Final = f"""(EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.name) = (f.vpd, f.name)
-        AND o.status NOT IN ('quarantined', 'refused', 'discarded') AND f.code <> '{FileCode.F014}')
+        AND o.status NOT IN ('quarantined', 'refused', 'discarded') AND f.code <> '{FileCode.F014}' AND {_HAS_ITS_ROWS})
     OR f.found_as <> '' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.found_as) = (f.vpd, f.found_as)
-        AND o.found_as <> '' AND o.status = 'complete' AND o.received_at > f.received_at)
+        AND o.found_as <> '' AND o.status = 'complete' AND o.received_at > f.received_at AND {_HAS_ITS_ROWS})
     OR f.stream = '{FEED}' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.stream) = (f.vpd, f.stream)
         AND o.number > f.number AND o.mode = 'full' AND o.status IN ({_AT_WORK}, 'complete')
         AND (f.number > 0 OR o.received_at >= f.received_at)))"""  # noqa: S608 - made of constants
@@ -55,6 +68,11 @@ FROM ingest.files f WHERE f.{_OURS} AND f.status = 'discarded' AND f.stream = '{
     AND NOT EXISTS (SELECT FROM ingest.requests r WHERE r.vpd = f.vpd AND r.asked_at >= f.received_at
         AND r.as_at AT TIME ZONE 'Europe/London' > CAST(:now AS timestamptz) - interval '{FULL_FILE_DUE_AFTER}')
 GROUP BY f.vpd
+UNION ALL
+SELECT f.vpd, '{What.COMPLETIONS_PARKED}', '', sum(CAST(f.fates ->> '{Fate.PARKED_PERSON_UNKNOWN.value}' AS integer)),
+    min(f.received_at), max(f.received_at)
+FROM ingest.files f WHERE f.{_OURS} AND {WITH_PARKED_COMPLETIONS}
+    AND f.received_at < CAST(:now AS timestamptz) - interval '{PARKED_TOO_LONG}' GROUP BY f.vpd
 UNION ALL
 SELECT f.vpd, '{What.FILE_LOST}', f.code, count(*), min(f.received_at), max(f.received_at)
 FROM ingest.files f WHERE f.{_OURS} AND f.status IN ({_AT_WORK}) AND f.code = '{FileCode.F019}' GROUP BY f.vpd, f.code

@@ -19,6 +19,7 @@ from sqlalchemy import (
 from sqlalchemy.dialects.postgresql import JSONB
 
 from services.ingest.domain import BY_REQUEST, FROM_MOODLE
+from shared.accounting import Fate
 from shared.db import tables
 
 SCHEMA: Final = "ingest"
@@ -37,6 +38,11 @@ UNANSWERED: Final = (
 
 OF_FOLDERS: Final = f"name NOT LIKE '{BY_REQUEST}%' AND name NOT LIKE '{FROM_MOODLE}%'"
 """SQL condition: the bridge has not made the file itself, of what an LMS sent or answered by requests."""
+
+WITH_PARKED_COMPLETIONS: Final = (
+    f"origin = 'lms' AND status = 'complete' AND purged_at IS NULL AND fates ? '{Fate.PARKED_PERSON_UNKNOWN.value}'"
+)
+"""SQL condition: some completions of a file wait for their person."""
 
 FILES: Final = Table(
     "files",
@@ -121,6 +127,7 @@ FILES: Final = Table(
         unique=True,
         postgresql_where=text("status IN ('ready', 'splitting', 'split', 'complete')"),
     ),
+    Index("files_parked", "vpd", "received_at", postgresql_where=text(WITH_PARKED_COMPLETIONS)),
     Index("files_unanswered", "vpd", postgresql_where=text(UNANSWERED)),
 )
 

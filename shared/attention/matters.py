@@ -50,7 +50,7 @@ class What(StrEnum):
     FILE_QUARANTINED = (
         "file-quarantined",
         "a file was refused as a whole",
-        "Correct the profile and check the file again, or have its sender correct it.",
+        "Have it sent again, or correct the profile and recheck it, or discard it.",
         "operating.md#files-that-wait-for-somebody",
     )
     FILE_STUCK = (
@@ -68,12 +68,12 @@ class What(StrEnum):
     STEP_LATE = (
         "step-late",
         "a step of the night was not done in time",
-        "See what it waits for, and run it when that is mended.",
+        "See what it waits for, fix that, then run it.",
         "schedules.md#a-step-is-late",
     )
     LMS_WAITS = (
         "lms-waits",
-        "the LMS is away, or does not let the bridge work",
+        "the LMS is unavailable, or does not let the bridge work",
         "Put right what the code names.",
         "operating.md#when-the-lms-waits",
     )
@@ -128,13 +128,13 @@ class What(StrEnum):
     DEAD_LETTERS = (
         "dead-letters",
         "a record could not be applied",
-        "Mend the cause, and replay it.",
+        "Fix the cause, and replay it.",
         "operating.md#one-record-failed",
     )
     REPLAYS = (
         "replays",
         "a replay of dead letters waits for a second person, or was halted",
-        "Approve it; or mend the cause and resume it.",
+        "Approve it, or fix the cause and resume it.",
         "operating.md#many-records-failed-for-one-reason",
     )
     DUPLICATES = (
@@ -202,6 +202,12 @@ class What(StrEnum):
         "training was written to upload files three times, and the LMS does not show it",
         "Check that the files are submitted, and read the LMS's import log.",
         "attention.md#training-is-missing-on-the-other-side",
+    )
+    COMPLETIONS_PARKED = (
+        "completions-parked",
+        "a completion has waited a week for a person whom ESR has not sent",
+        "Check the learner's ID number in the LMS.",
+        "attention.md#a-completion-waits-for-its-person",
     )
 
 

@@ -1,7 +1,7 @@
 """The one place where HTTP clients are made.
 
 External calls (an LMS, the identity provider, webhooks) follow ``HTTP_PROXY``, ``HTTPS_PROXY``, ``ALL_PROXY`` and
-``NO_PROXY``. Internal calls carry the shared API token and never use a proxy. Both trust what ``shared.network.tls`` trusts,
+``NO_PROXY``. Internal calls carry the shared API token and never use a proxy. Both trust the authorities of ``tls``,
 and neither follows redirects.
 """
 

@@ -165,18 +165,31 @@ def open_table(file: BinaryIO, headings: Headings, form: Form) -> Table:
 
 def _in_workbook(file: BinaryIO, headings: Headings) -> Table:
     search = _Search(headings)
-    hits = []
-    for sheet in sheets_of(file):
+    hits, others = [], {}
+    for number, sheet in enumerate(sheets_of(file), start=1):
         rows = (Row(row.number, row.number, row.number, _pad(row.cells, sheet.width)) for row in sheet.rows())
         if hit := search.among(rows):
             hits.append(_OfSheet(sheet, *hit, headings))
+        else:
+            others[number] = sheet
     with_data = [table for table in hits if next(table.rows(), None)]
     if len(with_data) > 1:
         sentence = "more than one sheet of the workbook holds such a table; save each as a file of its own"
         raise UnreadableFileError(LmsCode.L007, 1, sentence)
     if not hits:
         raise search.fault()
+    for number, sheet in others.items():
+        _refuse_near_miss(number, sheet, headings)
     return (with_data or hits)[0]
+
+
+def _refuse_near_miss(number: int, sheet: Sheet, headings: Headings) -> None:
+    """A sheet with rows under all but one of the needed headings was meant to be read, and must not be dropped."""
+    for row in itertools.islice(sheet.rows(), MOST_ABOVE):
+        match = headings.find(row.cells)
+        if len(match.missing) <= 1 < len(match.columns) and next(sheet.rows(row.number), None):
+            message = f"visible sheet {number} holds nearly such a table ({match.fault}); save it as a file of its own"
+            raise UnreadableFileError(LmsCode.L002, row.number, f"{message}, or hide it")
 
 
 class _Search:

@@ -68,6 +68,7 @@ def decision(verdict, **columns):
 
 
 FULL_FILE = file("complete", mode="full", name="third", number=2026031400000003)
+PARKED_COMPLETION = {"origin": "lms", "stream": "lms", "fates": {"16": 9, "64": 1}}
 OTHER_REFUSALS = [code for code in RecordCode if code not in ("B206", "B208", "B209", "B211", "B213")]
 
 # For each row of the page: cases, each a list of table rows, that put a trust into the state.
@@ -84,6 +85,10 @@ EXAMPLES = {
     "file: `discarded`, a surplus full file or not from ESR": [
         [file("discarded", "F017", mode="full")],
         [file("discarded", "L002", stream="lms")],
+    ],
+    "record: `parked`": [[file("complete", fates={"64": 1})], [file("complete", received_at=NOW, **PARKED_COMPLETION)]],
+    "record: `parked`, a completion, for a week": [
+        [file("complete", received_at=NOW - timedelta(days=8), **PARKED_COMPLETION)]
     ],
     "record: `dead_lettered`, `open`": [[("console.dead_letters", {"state": "open"})]],
     "record: `replayed`": [[("console.dead_letters", {"state": "replayed"})]],
@@ -226,6 +231,22 @@ async def test_a_file_that_was_not_applied_is_replaced_by_a_later_full_file_only
     earlier_full = file("complete", mode="full", name="first", number=2026031200000001)
     later_changes = file("complete", name="third", number=2026031400000003)
     assert len(await store.list_kinds(file(status, "F015"), earlier_full, later_changes)) == 1
+
+
+@pytest.mark.parametrize(
+    ("kind", "hours", "records", "expected"),
+    [
+        ("completions", 2, 2, []),
+        ("completions", 24, 5, ["file-quarantined"]),
+        ("completions", 2, 1, ["file-quarantined"]),
+        ("certifications", 24, 1, []),
+    ],
+    ids=["corrected", "the next day's export", "another, shorter export", "a report, which repeats everything"],
+)
+async def test_a_quarantined_export_is_replaced_by_its_correction_only(store: Store, kind, hours, records, expected):
+    export = {"origin": "lms", "stream": "lms", "kind": kind, "number": 0}
+    later = file("complete", sha256="other", received_at=LAST_WEEK + timedelta(hours=hours), records=records, **export)
+    assert await store.list_kinds(file("quarantined", "L009", records=2, **export), later) == expected
 
 
 async def test_a_request_for_a_full_file_ends_the_issue_until_the_file_is_overdue(store: Store) -> None:

@@ -36,6 +36,8 @@ PAGES: Final[Mapping[What, str]] = {
     What.SETTINGS: "settings",
     What.NOTIFICATIONS_FAILING: "settings",
     What.FULL_FILE_NEEDED: "full-file",
+    What.COMPLETIONS_PARKED: "files",
+    What.MISSING_IN_ESR: "completions",
     What.JOBS_REFUSED: "lms",
     What.ACCOUNTS_REFUSED: "lms",
     What.LEARNING_REFUSED: "lms",

@@ -85,18 +85,25 @@ class MessageWriter:
         lines = [self._advise(matter) for matter in notice.matters]
         if notice.unread:
             lines.append(f"{', '.join(notice.unread)} did not respond: more may need attention.")
-        lines = [*(lines or ["All is well. Nothing needs you."]), *_detail_figures(total)]
+        quiet = (
+            "Nothing needs you so far, but no file has arrived."
+            if _has_no_file(total)
+            else "All is well. Nothing needs you."
+        )
+        lines = [*(lines or [quiet]), *_detail_figures(total)]
         if self._vpd == HOSTING:
             for vpd, night in zip(vpds, nights, strict=True):
                 issues = sum(matter.vpd == vpd for matter in notice.matters)
-                lines.append(f"{self._name(vpd)}: {_state_result(issues, notice.unread)}{_outline_figures(night)}.")
-        result = _state_result(len(notice.matters), notice.unread)
+                lines.append(
+                    f"{self._name(vpd)}: {_state_result(issues, notice.unread, night)}{_outline_figures(night)}."
+                )
+        result = _state_result(len(notice.matters), notice.unread, total)
         return Text(f"{self._heading}, {day.day} {day:%b %Y}: {result}{_outline_figures(total)}", tuple(lines))
 
     def _name(self, vpd: str) -> str:
         trust = self._config.last_said_of(vpd)
         if trust is None or not trust.name.strip():
-            return "Hosting team" if vpd == HOSTING else f"Trust {vpd}"
+            return f"Trust {vpd}" if vpd.isdecimal() else "Hosting team"
         name = " ".join(trust.name.split())
         return f"{name} ({vpd})" if self._vpd == HOSTING else name
 
@@ -115,10 +122,14 @@ class MessageWriter:
         return f"{line} {url}/trusts/{matter.vpd}/{PAGES.get(matter.what, 'tonight')}"
 
 
-def _state_result(issues: int, unavailable: Sequence[str]) -> str:
+def _state_result(issues: int, unavailable: Sequence[str], night: NightFigures) -> str:
     if issues:
         return f"{_count(issues, 'issue')} {'needs' if issues == 1 else 'need'} attention"
-    return "status unknown" if unavailable else "all is well"
+    return "status unknown" if unavailable else "no file has arrived" if _has_no_file(night) else "all is well"
+
+
+def _has_no_file(night: NightFigures) -> bool:
+    return night.files is not None and not night.files.files
 
 
 def _add_figures(nights: Sequence[NightFigures]) -> NightFigures:

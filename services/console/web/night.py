@@ -33,7 +33,7 @@ _PARTS: Final[Mapping[str, Sequence[What]]] = {
         What.FILE_LOST,
         What.FULL_FILE_NEEDED,
     ),
-    "sent": (What.COMPLETIONS, What.ANSWERS_OVERDUE, What.ANSWERS_ODD, What.MISSING_IN_ESR),
+    "sent": (What.COMPLETIONS, What.ANSWERS_OVERDUE, What.ANSWERS_ODD, What.MISSING_IN_ESR, What.COMPLETIONS_PARKED),
     "steps": (What.STEP_LATE,),
     "letters": (What.DEAD_LETTERS, What.REPLAYS),
     "mappings": (What.NOTHING_MAPPED, What.MAPPING_DRAFT),
@@ -118,7 +118,11 @@ def night(said: Said) -> list[Part]:
         accounts(said, today),
         *_part_if_needed("mappings", "Mappings", said, "mappings"),
         *_part_if_needed("notifications", "Notifications", said, "settings"),
-        *([settings(said.settings, acknowledged=said.is_acknowledged(What.SETTINGS))] if said.settings else []),
+        *(
+            [settings(said.settings, acknowledged=said.is_acknowledged(What.SETTINGS))]
+            if said.settings
+            else _part_if_needed("settings", "Settings", said, "settings")
+        ),
     ]
 
 

@@ -8,6 +8,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.accounts import matches
 from services.outbound.accounts.matches import Decision
 from services.outbound.schema import COMPLETION_CASES
+from shared.answers.words import about
 from shared.choices import MOST_ROWS
 from shared.db.unit import Work
 from shared.errors import DecisionError
@@ -82,7 +83,8 @@ async def open_cases(
 ) -> list[dict[str, Any]]:
     """Return completions that need attention, in order of person and key, beyond the one named."""
     said = {"vpd": vpd, "person_id": person_id, "key": key, "limit": min(limit, LISTED)}
-    return [dict(row) for row in (await connection.execute(_OPEN, said)).mappings()]
+    cases = (await connection.execute(_OPEN, said)).mappings()
+    return [{**case, **{key: about(case["code"])[key] for key in ("meaning", "advice")}} for case in cases]
 
 
 _RESEND: Final = text("""

@@ -30,9 +30,8 @@ def is_another_person(known: Entry, new: Entry, *, same_file: bool) -> bool:
     if same_file or (first_differs and last_differs):
         return True
     # Two people called Jones, unless it is Katherine who has become Kate.
-    return (
-        first_differs and same_email is False and _split(known, "first_name")[0][0] != _split(new, "first_name")[0][0]
-    )
+    more_differs = same_email is False or _agree(known, new, "start") is False
+    return first_differs and more_differs and _split(known, "first_name")[0][0] != _split(new, "first_name")[0][0]
 
 
 def _agree(known: Entry, new: Entry, field: str) -> bool | None:

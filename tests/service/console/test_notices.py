@@ -251,3 +251,12 @@ async def test_a_failing_channel_of_the_hosting_team_is_no_trusts_issue(rig, mai
     rig.configure(mail=mailbox.settings)
     await rig.advance()
     assert await list_failing(rig) == []
+
+
+async def test_a_summary_does_not_call_a_night_without_a_file_well(rig, mailbox):
+    rig.configure({"mail": [GOOD], "alerts": []}, mail=mailbox.settings)
+    rig.files["991"] = [make_file(26, 999)]
+    await rig.advance()
+    assert mailbox.subjects(GOOD) == [
+        "ESR Bridge, Example Hospital, 4 Mar 2026: no file has arrived (0 files, 0 records, 0 completions sent)"
+    ]

@@ -160,3 +160,11 @@ def test_the_first_installation_has_settings_that_the_bridge_takes(tmp_path):
     for name, text in of_kind("ConfigMap", VALUES["values-first"])["esrbridge-config"]["data"].items():
         (tmp_path / name).write_text(text)
     assert [trust.vpd for trust in load_config(tmp_path / "bridge.yaml").trusts] == ["999"]
+
+
+def test_a_role_prefix_reaches_the_migration_and_the_services_logins(monkeypatch):
+    [container] = pods("{database: {rolePrefix: staging}}")["migrate"]["spec"]["containers"]
+    assert {"name": "ESRBRIDGE_ROLE_PREFIX", "value": "staging"} in container["env"]
+    monkeypatch.setenv("ROLE_PREFIX", "staging")
+    made = subprocess.run([HELM / "make-secrets", "db.example/staging"], capture_output=True, check=True, text=True)
+    assert set(re.findall(r"postgresql://(\w+):", made.stdout)) == {f"staging_{service}" for service in SERVICES}

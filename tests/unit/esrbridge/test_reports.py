@@ -2,6 +2,7 @@
 
 import asyncio
 import io
+import shlex
 from typing import Any
 
 import pytest
@@ -25,6 +26,7 @@ QUIET: dict[str, Any] = {
     "files": [{**FILE, "accounted": {"applied": 1, "unchanged": 1, "dead_lettered": 1}}],
     "late_steps": [], "absent": [], "needs_somebody": [], "dead_letters": {}, "dead_letter_list": [], "findings": [],
     "people": {}, "accounts": {}, "operator": {}, "certifications": {}, "evidence": {}, "completions": {},
+    "acknowledged": [],
 }  # fmt: skip
 
 
@@ -50,8 +52,7 @@ def test_the_next_step_is_a_command_that_takes_a_folder_and_a_trust(what: What) 
     for word in SHOWN_BY[what][0].split():
         command = command.commands[word]
     words = next_step(what, "a folder", "951").partition(SHOWN_BY[what][0])[2]
-    assert words == " 'a folder' --trust 951"
-    with command.make_context("esrbridge", ["a folder", "--trust", "951"]) as context:
+    with command.make_context("esrbridge", shlex.split(words)) as context:
         assert (context.params["target"], context.params["trust"]) == ("a folder", "951")
 
 
@@ -78,7 +79,7 @@ def test_of_running_services_the_next_command_names_the_one_to_ask() -> None:
     assert "    next: esrbridge accounts held OUTBOUND --trust 951\n" in text
     assert "    next: esrbridge dead groups https://bridge.example --trust 951\n" in text
     assert "  people does not answer" in text
-    assert text.endswith("Trust 952 Example Clinic\n  Nothing needs anybody.\n")
+    assert text.endswith("Trust 952 Example Clinic\n  Nothing needs attention.\n")
 
 
 def test_without_a_token_a_service_is_not_asked_and_not_blamed(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -25,6 +25,9 @@ columns:
   email: {header: email, needed: nothing, aliases: [Email address]}
   date_of_birth: {header: birth_date, needed: nothing, aliases: [Date of birth, DOB]}
   start: {header: start, needed: column, aliases: [Start date, First day]}
-  end: {header: end, needed: nothing, aliases: [End date, Last day, Leaving date, Finish date, Termination date]}
+  end:
+    header: end
+    needed: nothing
+    aliases: [End date, Last day, Leaving date, Finish date, Termination date, Until, Left, Date left]
   organisation_id: {header: organisation_id, needed: nothing}
   position_name: {header: position_name, needed: nothing}

@@ -85,7 +85,7 @@ async def test_incident_1_what_somebody_holds_on_purpose_raises_no_alarm(rig: Ri
 
 def test_incident_1_the_alert_is_written_for_the_metric_there_is() -> None:
     rules = (ROOT / "deploy/monitoring/dead-letters.rules.yml").read_text("utf-8")
-    assert set(re.findall(r"esrbridge_\w+", rules)) == set(AGE_METRICS)
+    assert set(re.findall(r"esrbridge_\w+", rules)) == {*AGE_METRICS, "esrbridge_attention_acknowledged"}
 
 
 async def test_incident_2_a_replay_into_a_neighbour_that_is_too_slow_waits_and_makes_no_letters(

@@ -38,7 +38,7 @@ SHOWN = QUESTION | {"person": PLAIN, "candidates": [account("17", ONE), account(
 LINKED: dict[str, Any] = {
     "number": 41, "stands": True,
     "subject": "9000002", "decision": "link", "who": "sam", "why": "same mail", "at": "2026-03-03T10:00:00+00:00",
-    "details": {"lms_id": "4"},
+    "details": {"lms_id": "4"}, "credential": "shared-token-via-console", "self_declared": True,
 }  # fmt: skip
 QUESTIONS: dict[str, Any] = {
     "outbound/matches": [QUESTION],

@@ -74,7 +74,7 @@ async def test_what_a_working_lms_refused_can_be_tried_again_once_the_cause_was_
     site.said["outbound/outbound/summary"] = {
         "accounts": {"permanent": 7, "refused": 2}, "evidence": {"refused": 1}, "completions": {"refused": 9},
     }  # fmt: skip
-    assert "It refused 3 of the accounts and entries of training" in await text_of(site, here)
+    assert "It refused 3 of the accounts, jobs and entries of training" in await text_of(site, here)
     await site.form(here, here, why="the address is free")
     assert site.posted == [("outbound/site/try", {"why": "the address is free", "who": "person-1"})]
 

@@ -68,7 +68,7 @@ def test_alerts_and_panels_look_at_metrics_there_are_and_name_a_part_of_the_page
     }
     written = (MONITORING / "confirmations.rules.yml").read_text("utf-8")
     rules: list[dict[str, Any]] = yaml.safe_load(written)["groups"][0]["rules"]
-    assert {name for rule in rules for name in _metrics(rule["expr"])} == there
+    assert {name for rule in rules for name in _metrics(rule["expr"].partition("unless")[0])} == there
     panels = json.loads((MONITORING / "confirmations.dashboard.json").read_text("utf-8"))["panels"]
     assert {name for panel in panels for target in panel["targets"] for name in _metrics(target["expr"])} == there
     assert _metrics(PAGE.partition("## Alerts")[2]) == there

@@ -6,14 +6,14 @@ from services.people.duplicates.identity import is_another_person
 
 
 def parse(text):
-    return dict(zip(("first_name", "last_name", "email", "date_of_birth"), text.split(","), strict=False))
+    return dict(zip(("first_name", "last_name", "email", "date_of_birth", "start"), text.split(","), strict=False))
 
 
 @pytest.mark.parametrize(
     ("known", "new"),
     [
         ("Fern,Sampleton,fs@a.example", "Fern,Mockford,fm@a.example"),
-        ("Robert,Sampleton", "Bob,Sampleton"),
+        ("Robert,Sampleton,,,2025-01-06", "Bob,Sampleton,,,2025-01-06"),
         ("Katherine,Sampleton,katherine@a.example", "Kate,Sampleton,kate@a.example"),
         ("Sian,Sampelton", "Siân,Sampleton"),
         ("Sampleton,Fern", "Fern,Sampleton"),
@@ -32,6 +32,7 @@ def test_a_correction_or_a_change_of_name_is_the_same_person(known, new):
     ("known", "new"),
     [
         ("Fern,Sampleton", "Rowan,Mockford"),
+        ("Fern,Sampleton,,,2025-01-06", "Rowan,Sampleton,,,2026-03-02"),
         ("Fern,Sampleton,f@a.example", "Rowan,Sampleton,r@a.example"),
         ("Fern,Sampleton,home@a.example,1990-01-15", "Rowan,Sampleton,home@a.example,1962-05-01"),
         ("Fern,Sampleton,,1990-01-15", "Fern,Mockford,,1962-05-01"),

@@ -124,6 +124,14 @@ def test_a_table_is_found_on_whichever_sheet_people_see(tmp_path: Path) -> None:
     assert (code, "more than one sheet" in sentence) == ("L007", True)
 
 
+def test_a_second_sheet_that_lacks_one_heading_is_refused_and_not_dropped(tmp_path: Path) -> None:
+    nearly = ("staff_id", "Last Name", "finished")
+    code, _, message = refused(workbook(tmp_path / "a", [HEADER, *DATA], [nearly, *DATA]))
+    assert (code, "sheet 2" in message, "'ends'" in message) == ("L002", True, True)
+    assert read(workbook(tmp_path / "b", [HEADER, *DATA], [nearly])) == DATA
+    assert read(workbook(tmp_path / "c", [HEADER, *DATA], [("staff_id", "shoe size"), ("12", "6")])) == DATA
+
+
 def test_reading_goes_on_from_behind_any_row_in_every_form(tmp_path: Path) -> None:
     for path in (
         put(tmp_path, PLAIN.encode("utf-16")),
