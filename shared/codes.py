@@ -257,7 +257,7 @@ class ConfirmationCode(Code):
     C101 = (
         "C101",
         "the answer names a completion file that was never sent",
-        "Ask ESR whose file it is; if it was sent before an installation or a restore, there is nothing to do.",
+        "Ask ESR whose file it is. After a restore, see docs/operating.md; then acknowledge the issue.",
     )
     C102 = (
         "C102",

@@ -11,7 +11,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a dead letter has been open for longer than it may be"
-          description: "Mend the cause, and replay it."
+          description: "Fix the cause, and replay it."
           runbook_url: docs/dead-letters.md#an-alert-came
       - alert: DeadLettersForgotten
         expr: >-
@@ -22,5 +22,5 @@ groups:
           severity: critical
         annotations:
           summary: "Trust {{ $labels.vpd }}: a dead letter has been open for more than three days"
-          description: "Mend the cause and replay it, or hold it with a reason."
+          description: "Fix the cause and replay it, or hold it with a reason."
           runbook_url: docs/dead-letters.md#an-alert-came

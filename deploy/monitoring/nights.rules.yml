@@ -11,7 +11,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: step {{ $labels.step }} of {{ $labels.service }} was not done in time"
-          description: "See what it waits for, and run it when that is mended."
+          description: "See what it waits for, fix that, then run it."
           runbook_url: docs/schedules.md#a-step-is-late
       - alert: CompletionFileLate
         expr: >-
@@ -22,5 +22,5 @@ groups:
           severity: critical
         annotations:
           summary: "Trust {{ $labels.vpd }}: tonight's completion file has not left for ESR"
-          description: "See what it waits for, and run it when that is mended."
+          description: "See what it waits for, fix that, then run it."
           runbook_url: docs/schedules.md#a-step-is-late

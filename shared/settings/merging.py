@@ -13,6 +13,8 @@ from shared.settings.parts import CONSOLE, Parts
 FILES: Final = "files"
 """The key of errors that belong to no trust."""
 
+UNNAMED: Final = "no readable file names this trust; it is served until all files can be read, and is then removed"
+
 Value = Mapping[str, Any] | None
 """The configuration of a trust or of the console; None for a trust that is absent."""
 
@@ -68,8 +70,8 @@ def attribute_faults(parts: Parts, stored: Mapping[str, StoredPart]) -> dict[str
     for vpd in missing:
         candidates = [part for part in anonymous if part.likely_vpd == vpd]
         candidates = candidates or [part for part in anonymous if part.likely_vpd not in missing]
-        faults[vpd] = [fault for part in candidates for fault in faults[part.name]] or faults.get(FILES, [])
+        faults[vpd] = [fault for part in candidates for fault in faults[part.name]] or faults.get(FILES, [UNNAMED])
     for part in anonymous:
         if part.likely_vpd and part.likely_vpd not in {*named, *missing}:  # a new trust
             faults[part.likely_vpd] = faults[part.name]
-    return {name: texts for name, texts in faults.items() if texts}
+    return faults

@@ -70,7 +70,8 @@ class ConfigSynchroniser:
             fixed = self._faults.keys() - faults.keys()
             await store.save_faults(connection, faults, fixed, prune=self._trusts_leases())
             overruled = differences.keys() - changes.keys()
-            leases = [(name, stored[name].revision) for name in values if name not in overruled]
+            # Also of parts that the files give no value, because of an error: those are to stay as they are.
+            leases = [(name, part.revision) for name, part in stored.items() if name not in overruled]
             leases += [(name, store.FAULT_LEASE) for name in faults]
             await store.renew_leases(connection, leases, self._lease_seconds)
         if changes:

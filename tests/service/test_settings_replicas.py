@@ -141,3 +141,18 @@ async def test_a_syntax_error_needs_attention_under_its_trust_or_else_for_the_in
         await wait_for_issues(console, ("", "settings"))
         save(tmp_path / "only", "east", "{vpd: 993, colour: red}")
         await wait_for_issues(console, ("993", "settings"))
+
+
+async def test_older_files_change_nothing_while_a_current_file_cannot_be_parsed(replica, admin, tmp_path) -> None:
+    east = "{vpd: 993, name: East}"
+    async with replica("console", "current", north=NORTH, south=SOUTH, east=east) as console:
+        (tmp_path / "current" / "trusts.d" / "east.yaml").unlink()
+        await wait_for_issues(console, ("993", "trust-removed"))
+        save(tmp_path / "current", "south", "vpd: [")
+        await wait_for_issues(console, ("992", "settings"), ("993", "trust-removed"))
+        async with admin.begin() as connection:  # the leases from before the error have run out
+            await connection.execute(text("DELETE FROM settings.leases"))
+        save(tmp_path / "current", "north", "{vpd: 991, name: Renamed}")
+        await eventually(lambda: read_history(admin, "991"), lambda names: len(names) == 2)
+        async with replica("confirmations", "older", north=NORTH, east=east):
+            assert [await read_history(admin, vpd) for vpd in ("992", "993")] == [["South"], ["East", None]]

@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from datetime import datetime
 from typing import Any, Final
 
@@ -16,6 +16,7 @@ from services.console.notices.figures import read_night_figures
 from services.console.notices.recipients import HOSTING, Channel, list_channels
 from services.console.notices.words import MessageWriter, NightFigures
 from services.console.web.reads import Reads
+from shared.attention.matters import Cause
 from shared.clock import LONDON
 from shared.config import BridgeConfig
 from shared.db.unit import Work
@@ -84,7 +85,7 @@ class NoticeDesk:
             issues = await store.found(connection)
             served = [issue.matter for issue in issues if issue.matter.vpd in vpds]
             await past.note(connection, served, now)
-            await self._queue_due(connection, issues, unread, now, one_shot=one_shot)
+            await self._queue_due(connection, issues, covered, unread, now, one_shot=one_shot)
 
     async def test(self, vpd: str) -> list[dict[str, Any]]:
         """Send a test message to each channel of a trust, or of ``HOSTING``, and return the results."""
@@ -94,6 +95,7 @@ class NoticeDesk:
         self,
         connection: AsyncConnection,
         issues: Sequence[rules.Found],
+        acknowledged: Collection[Cause],
         unread: Sequence[str],
         now: datetime,
         *,
@@ -110,7 +112,7 @@ class NoticeDesk:
             if any(notice.kind == "summary" for notice in due.notices):
                 vpds = {trust.vpd for trust in self._config.trusts if channel.vpd in (HOSTING, trust.vpd)}
                 figures |= await read_night_figures(self._reads, vpds - figures.keys(), unread, now)
-            writer = MessageWriter(self._config, channel.vpd)
+            writer = MessageWriter(self._config, channel.vpd, acknowledged)
             await store.note(connection, channel, due, [writer.write(n, today, figures) for n in due.notices], now)
 
     async def _test_channel(self, channel: Channel) -> dict[str, Any]:

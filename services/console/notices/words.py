@@ -1,6 +1,6 @@
 """The text of notifications. Never a name or a number of a person: whoever may see those follows the link."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import astuple, dataclass
 from datetime import date
 from typing import NamedTuple
@@ -8,7 +8,7 @@ from typing import NamedTuple
 from services.console.needs.asking import PAGES
 from services.console.notices.recipients import HOSTING
 from services.console.notices.rules import Notice
-from shared.attention.matters import Matter
+from shared.attention.matters import Cause, Matter
 from shared.config import BridgeConfig
 
 
@@ -55,8 +55,9 @@ class NightFigures(NamedTuple):
 class MessageWriter:
     """Writes the messages for a trust's channels or, with ``HOSTING`` as the VPD, for the hosting team's."""
 
-    def __init__(self, config: BridgeConfig, vpd: str) -> None:
+    def __init__(self, config: BridgeConfig, vpd: str, acknowledged: Collection[Cause] = ()) -> None:
         self._config = config
+        self._acknowledged = acknowledged
         self._vpd = vpd
 
     def write_test(self) -> Text:
@@ -70,13 +71,22 @@ class MessageWriter:
         if notice.kind == "summary":
             return self._write_summary(notice, day, figures)
         if notice.kind == "over":
-            # The bridge sees only that an issue has gone, not whether somebody acted.
-            return Text(f"{self._heading}: resolved", tuple(f"Resolved: {self._describe(m)}" for m in notice.matters))
+            return self._write_ending(notice.matters)
         return Text(f"{self._heading}: needs attention", tuple(map(self._advise, notice.matters)))
 
     @property
     def _heading(self) -> str:
         return f"ESR Bridge, {'all trusts' if self._vpd == HOSTING else self._name(self._vpd)}"
+
+    def _write_ending(self, matters: Sequence[Matter]) -> Text:
+        """Of a resolved issue the bridge sees only that it has gone, not whether somebody acted."""
+        resolved = [f"Resolved: {self._describe(m)}" for m in matters if m.cause not in self._acknowledged]
+        accepted = [
+            f"Acknowledged by an operator, not resolved: {self._describe(matter)}"
+            for matter in matters
+            if matter.cause in self._acknowledged
+        ]
+        return Text(f"{self._heading}: {'resolved' if resolved else 'acknowledged'}", (*resolved, *accepted))
 
     def _write_summary(self, notice: Notice, day: date, figures: Mapping[str, NightFigures]) -> Text:
         vpds = [trust.vpd for trust in self._config.trusts] if self._vpd == HOSTING else [self._vpd]

@@ -5,6 +5,7 @@ from datetime import timedelta
 
 import pytest
 
+from services.console.needs.acknowledgements import acknowledge
 from services.console.notices.health import failing_channels
 from shared.attention.matters import Matter, What
 from tests.service.console.notice_rig import MORNING, issue, open_rig
@@ -260,3 +261,17 @@ async def test_a_summary_does_not_call_a_night_without_a_file_well(rig, mailbox)
     assert mailbox.subjects(GOOD) == [
         "ESR Bridge, Example Hospital, 4 Mar 2026: no file has arrived (0 files, 0 records, 0 completions sent)"
     ]
+
+
+async def test_an_acknowledged_issue_is_not_called_resolved(rig, mailbox):
+    rig.configure({"mail": [GOOD], "summary": ""}, mail=mailbox.settings)
+    rig.issues["ingest"] = [issue("feed-silent")]
+    await rig.advance()
+    await rig.advance(minutes=11)
+    async with rig.work.engine.begin() as connection:
+        silent = Matter("991", What.FEED_SILENT, 1)
+        await acknowledge(connection, [silent], silent.what, None, "a.nother", "planned outage", MORNING)
+    await rig.advance(minutes=1)
+    _, ending = mailbox.received_by(GOOD)
+    assert ending["Subject"] == "ESR Bridge, Example Hospital: acknowledged"
+    assert ending.get_content().strip() == "Acknowledged by an operator, not resolved: ESR has sent no file for days."

@@ -34,3 +34,11 @@ def test_a_file_that_cannot_be_parsed_is_attributed_to_its_trust(tmp_path, files
         for vpd, texts in faults.items()
         if vpd.isdecimal()
     } == expected
+
+
+def test_a_trust_whose_file_is_gone_is_reported_while_another_file_keeps_it_from_being_removed(tmp_path) -> None:
+    (tmp_path / "trusts.d").mkdir()
+    (tmp_path / "bridge.yaml").write_text("trusts_from: trusts.d\n")
+    (tmp_path / "trusts.d" / "991.yaml").write_text(BROKEN)
+    [message] = attribute_faults(parts_of(read_settings(tmp_path / "bridge.yaml")), SERVED)["992"]
+    assert message.startswith("no readable file names this trust")
