@@ -76,7 +76,7 @@ def build(context: Context) -> Component:
     door = Door(work, sources, context.files, archive, context.settle_seconds)
     collector = Collector(work, context.config, context.files, context.settle_seconds, door.would_lose)
     lost = Regain(work, sources, context.files, archive)
-    restored = reingest.ArchiveReingester(work, [trust.vpd for trust in trusts], archive)
+    restored = reingest.ArchiveReingester(work, [trust.vpd for trust in trusts], context.files, archive)
     requests = Requests(work, profiles, context.files)
     policies = {trust.vpd: policy_of(trust.calendar, profiles[trust.vpd]) for trust in trusts}
     bundles = not context.every_record

@@ -295,7 +295,7 @@ async def test_a_discarded_file_is_never_applied_and_its_sender_is_told(staffed:
     report = await staffed.night()
 
     assert status(report, third) == ("discarded", "F006")
-    assert report["exit"] == 0
+    assert [issue["what"] for issue in report["needs_somebody"]] == ["full-file-needed"]
     assert report["people"] == {"employee": 100}
     _, (_, summary, _) = staffed.sent("CTC")
     assert summary[1:3] + summary[7:9] == [third, "FAIL", "ERROR", "F006"]

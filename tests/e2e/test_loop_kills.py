@@ -41,9 +41,7 @@ async def test_killing_one_process_at_any_moment_and_starting_it_again_ends_the_
 
 def _killing(stack: Stack, victim: str, moments: random.Random) -> Callable[[int], Awaitable[None]]:
     """Return what kills the victim a moment after some steps began, wherever it then is, and starts it again."""
-    # Dead letters that a broker takes with it are lost, as the manual says: there is one from the fifth file on.
-    possible = range(4 if victim == "emptied" else STEPS)
-    chosen = moments.sample(possible, 2 if victim in ("rabbitmq", "emptied") else 3)
+    chosen = moments.sample(range(STEPS), 2 if victim in ("rabbitmq", "emptied") else 3)
 
     async def disturb(step: int) -> None:
         if step in chosen:

@@ -15,6 +15,7 @@ from fastapi import FastAPI
 
 from esrbridge.embedded import STATE, archive_of
 from esrbridge.once import log_file
+from services.ingest.arrival.archive import Archive
 from tests.e2e import story
 from tests.e2e.trusts import Trust, open_trust
 
@@ -156,3 +157,14 @@ async def test_a_purged_file_leaves_no_record_of_its_name_in_the_archive(tmp_pat
             trust.clock.set(trust.clock.now() + timedelta(days=3))
             await trust.night()
     assert list(archive_of(tmp_path).glob("*/arrivals/*")) == []
+
+
+async def test_a_file_that_a_crash_left_in_the_archive_alone_is_ingested_once_under_its_own_name(
+    tmp_path: Path,
+) -> None:
+    (tmp_path / STATE).mkdir()
+    completions = story.put(tmp_path, VPD, story.COMPLETED, story.completions(VPD))
+    Archive(archive_of(tmp_path)).keep(VPD, completions)
+    with log_file(tmp_path):
+        async with open_trust(tmp_path, VPD) as trust:
+            assert [file["name"] for file in (await trust.night())["files"]] == [completions.name]

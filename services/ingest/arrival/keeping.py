@@ -28,5 +28,5 @@ async def keep(unit: Unit, archived: Archived, arrival: Arrival, content: bytes,
         unit.emit(said, arrival.name, arrival.sha256)
     if outcome in (store.NEW, store.REGAINED):
         path = archived(arrival.vpd, arrival.sha256)
+        await asyncio.to_thread(write_record, path, arrival, moment)  # first: a record without its file is ignored
         await asyncio.to_thread(put_file, path, content)
-        await asyncio.to_thread(write_record, path, arrival, moment)

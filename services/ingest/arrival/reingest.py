@@ -5,9 +5,11 @@ and before any file is checked: otherwise an older list could be applied after a
 """
 
 import asyncio
+import filecmp
 import os
 import time
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
@@ -18,6 +20,7 @@ from sqlalchemy import select
 from services.ingest import store
 from services.ingest.arrival import records
 from services.ingest.arrival.archive import Archive
+from services.ingest.arrival.door import FOLDERS
 from services.ingest.arrival.records import ArrivalRecord
 from services.ingest.lms.batch import as_file, file_name
 from services.ingest.non_staff.batch import COLUMNS
@@ -48,8 +51,9 @@ log = structlog.get_logger(__name__)
 class ArchiveReingester:
     """Compares each trust's archive with the table of files."""
 
-    def __init__(self, work: Work, vpds: Sequence[str], archive: Archive) -> None:
+    def __init__(self, work: Work, vpds: Sequence[str], files: Path, archive: Archive) -> None:
         self._work = work
+        self._files = files
         self._vpds = vpds
         self._archive = archive
         self._due_at = 0.0
@@ -84,7 +88,7 @@ class ArchiveReingester:
         async with self._work.reading() as connection:
             rows = (await connection.execute(select(FILES.c.sha256, FILES.c.name).where(FILES.c.vpd == vpd))).all()
         try:
-            missing = await asyncio.to_thread(_find_missing, self._archive.folder(vpd), vpd, rows)
+            missing = await asyncio.to_thread(_find_missing, self._archive.folder(vpd), self._files / vpd, vpd, rows)
         except OSError as error:
             raise StorageUnavailableError(f"the archive cannot be read: {error.strerror}") from error
         if not missing:
@@ -104,7 +108,7 @@ class ArchiveReingester:
         return added
 
 
-def _find_missing(folder: Path, vpd: str, stored: Collection[Sequence[str]]) -> list[ArrivalRecord]:
+def _find_missing(folder: Path, inboxes: Path, vpd: str, stored: Collection[Sequence[str]]) -> list[ArrivalRecord]:
     """Return the arrivals that are not among ``stored`` (checksum and name), in the order of the table's key."""
     record_names = _list_names(folder / records.FOLDER, ".json")
     checksums = {name.removesuffix(".dat") for name in _list_names(folder, ".dat")}
@@ -122,8 +126,18 @@ def _find_missing(folder: Path, vpd: str, stored: Collection[Sequence[str]]) -> 
             missing.append(record)
     described = {sha256 for sha256, _ in stored} | {record.arrival.sha256 for record in missing}
     batches = (_recognise_batch(folder / f"{sha256}.dat", vpd) for sha256 in checksums - described)
-    missing += [record for record in batches if record]
+    missing += [record for record in batches if record and not _is_in_inbox(record.arrival, folder, inboxes)]
     return sorted(missing, key=lambda record: (record.arrival.name, record.arrival.sha256))
+
+
+def _is_in_inbox(arrival: Arrival, folder: Path, inboxes: Path) -> bool:
+    """A file from a folder may look like a batch. The scanner takes that one, under its own name."""
+    inbox, archived = inboxes / FOLDERS[arrival.origin], folder / f"{arrival.sha256}.dat"
+    for name in _list_names(inbox, ""):
+        with suppress(OSError):
+            if filecmp.cmp(inbox / name, archived, shallow=False):
+                return True
+    return False
 
 
 def _list_names(folder: Path, suffix: str) -> set[str]:

@@ -336,7 +336,7 @@ async def test_a_file_older_than_the_last_is_refused_with_f015(trust: Trust) -> 
     report = await trust.night()
 
     refused = _file(report, old, "refused")
-    assert (refused["code"], report["exit"]) == ("F015", ATTENTION)
+    assert (refused["code"], report["exit"]) == ("F015", 0)  # the full file of a later day says all that it said
     assert "too old" in refused["reason"]
     assert await trust.held() == before
     await _assert_last_changes_are_applied(trust)
