@@ -3,8 +3,10 @@
 import asyncio
 import gc
 import inspect
+import itertools
 import random
 import secrets
+import statistics
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AsyncExitStack, suppress
 from typing import Any
@@ -245,9 +247,10 @@ async def test_asking_a_queue_for_its_depth_leaves_nothing_behind(broker: Rabbit
         gc.collect()
         return len(gc.get_objects())
 
-    before = await objects_after(5)
+    counts = [await objects_after(50) for _ in range(6)]
 
-    assert await objects_after(50) - before < 50
+    # A leak shows in every round. Caches and cancelled timers, which asyncio drops in batches, move single rounds.
+    assert statistics.median(after - before for before, after in itertools.pairwise(counts)) < 50
 
 
 async def test_a_subscription_that_is_cancelled_while_it_opens_leaves_no_consumer_behind(
