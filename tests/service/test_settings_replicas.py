@@ -109,21 +109,26 @@ async def test_a_removed_trust_needs_attention_until_it_returns_or_is_acknowledg
 ) -> None:
     monkeypatch.setattr(measuring, "EVERY", 0.1)
     async with replica("console", "only", north=NORTH, south=SOUTH) as console:
+
+        async def put_back() -> None:
+            """The issue ends when the return is stored, a moment before the trust is served again."""
+            save(tmp_path / "only", "south", SOUTH)
+            await console.wait_for_json("/v1/needs", lambda trusts: trusts.get("992", {}).get("name") == "South")
+
         south = tmp_path / "only" / "trusts.d" / "south.yaml"
         south.unlink()
         await wait_for_issues(console, ("992", "trust-removed"))
         assert (await console.client.get("/v1/trusts/991/needs")).json()["needs_somebody"] == []
         metric = 'esrbridge_attention{code="",vpd="992",what="trust-removed"} 1.0'
         await eventually(lambda: console.stranger.get("/metrics"), lambda response: metric in response.text)
-        save(tmp_path / "only", "south", SOUTH)
+        await put_back()
         await wait_for_issues(console)
         south.unlink()
         await wait_for_issues(console, ("992", "trust-removed"))
         decision = {"who": "a.nother", "why": "the contract has ended", "what": "trust-removed"}
         assert (await console.client.post("/v1/trusts/992/needs/acknowledge", json=decision)).status_code == 200
         await wait_for_issues(console)
-        save(tmp_path / "only", "south", SOUTH)
-        await console.wait_for_json("/v1/needs", lambda trusts: "992" in trusts)
+        await put_back()
         south.unlink()
         await wait_for_issues(console, ("992", "trust-removed"))
         await forget(admin, "992")
