@@ -5,14 +5,14 @@ from typing import Annotated, Any
 
 import typer
 
-from esrbridge.commands.options import Json, failing, out
+from esrbridge.commands.options import JsonOption, failing, out
 from esrbridge.exit_codes import ATTENTION, FINE
 
 
 def check(
     path: Annotated[Path, typer.Argument(help="bridge.yaml, or the folder that it stands in.", exists=True)],
     secrets: Annotated[bool, typer.Option(help="Whether to look at secret files too; a pipeline has none.")] = True,
-    json_: Json = False,
+    json_: JsonOption = False,
 ) -> None:
     """Check settings, profiles and secrets, and change nothing: each fault with its file, line and remedy."""
     from esrbridge.folder import CONFIG

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 from rich.console import Console
 
-from esrbridge.commands.options import Json, Now, Trust, Why, answer, awaited, out
+from esrbridge.commands.options import JsonOption, Now, Trust, Why, answer, awaited, out
 from shared.choices import MOST_ROWS, PAGE, FileStatus
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ def list_(
     status: Annotated[FileStatus | None, typer.Option("--status", help="Only with this status.")] = None,
     after: Annotated[str, typer.Option("--after", help="Go on after where the last page ended.")] = "",
     limit: Annotated[int, typer.Option("--limit", min=1, max=MOST_ROWS, help="How many.")] = PAGE,
-    json_: Json = False,
+    json_: JsonOption = False,
 ) -> None:
     """List files that came, the newest first, with their account."""
     found, end = awaited(_at(target, trust).page(status, after, limit))

@@ -9,7 +9,7 @@ from typing import Annotated, Any, NoReturn
 import typer
 from rich.console import Console
 
-from esrbridge.commands.options import Json, Now, awaited, failing, out
+from esrbridge.commands.options import JsonOption, Now, awaited, failing, out
 from esrbridge.exit_codes import ATTENTION, FINE
 from shared.choices import MOST_FAULTS
 
@@ -20,7 +20,7 @@ def once(
     folder: Folder,
     until_idle: Annotated[bool, typer.Option("--until-idle", help="Work until nothing is left; always so.")] = True,
     now: Now = None,
-    json_: Json = False,
+    json_: JsonOption = False,
 ) -> None:
     """Do everything there is to do for a folder of trusts, and account for every line."""
     from esrbridge.once import run_once
@@ -32,7 +32,7 @@ def once(
 def status(
     target: Annotated[str, typer.Argument(help="Folder of a one-shot bridge, or the URL of a running console.")],
     trust: Annotated[str, typer.Option("--trust", help="VPD of the only trust to show.")] = "",
-    json_: Json = False,
+    json_: JsonOption = False,
     now: Now = None,
 ) -> None:
     """Show where things stand and what needs somebody, without changing anything."""
@@ -78,7 +78,7 @@ def validate(
     path: Annotated[Path, typer.Argument(help="A file, or a folder of files.", exists=True)],
     profile: Annotated[str, typer.Option(help="A built-in profile or the path of a profile file.")] = "esr-cstf",
     vpd: Annotated[str, typer.Option(help="The trust the file must be for.")] = "",
-    json_: Json = False,
+    json_: JsonOption = False,
     max_faults: Annotated[int, typer.Option(min=0, help="Faults of a file that --json lists.")] = MOST_FAULTS,
 ) -> None:
     """Check files offline and change nothing: every fault with its line, column name, code and how to mend it."""

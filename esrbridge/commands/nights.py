@@ -9,7 +9,7 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from esrbridge.commands.options import Json, Now, Trust, Why, awaited, out
+from esrbridge.commands.options import JsonOption, Now, Trust, Why, awaited, out
 from esrbridge.exit_codes import ATTENTION, FINE
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ def _at(target: str, trust: str, now: datetime | None = None) -> "Nights":
 
 
 @app.command()
-def show(target: Target, trust: Trust = "", day: Day = None, json_: Json = False, now: Now = None) -> None:
+def show(target: Target, trust: Trust = "", day: Day = None, json_: JsonOption = False, now: Now = None) -> None:
     """Show the steps of one day, and those of any day that are late; exit code 1 when there are such."""
     found = awaited(_at(target, trust, now).show(day.date() if day else None))
     if json_:

@@ -23,7 +23,7 @@ Until = Annotated[
     datetime | None,
     typer.Option(formats=["%Y-%m-%dT%H:%M:%S"], help="End of the file's window, if you know it: its header says it."),
 ]
-Json = Annotated[bool, typer.Option("--json", help="Print one JSON object instead of text.")]
+JsonOption = Annotated[bool, typer.Option("--json", help="Print one JSON object instead of text.")]
 Trust = Annotated[str, typer.Option("--trust", help="VPD; needed where the bridge serves several trusts.")]
 Why = Annotated[str, typer.Option("--why", help="Why; it is written down with your name.")]
 

@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from datetime import date, datetime
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from sandbox import database
 from sandbox.catalogue import CATALOGUE, COMPETENCES
@@ -20,13 +20,13 @@ from sandbox.lms import learners
 from sandbox.lms import operations as lms_operations
 from sandbox.lms.operations import Operation
 from sandbox.lms.values import Answer
+from shared.json_types import Json
 
 __all__ = ["CATALOGUE", "MAX_OPERATIONS", "SandboxLms"]
 
 #: Most operations one batch may hold.
 MAX_OPERATIONS: Final = 200
 
-Json = dict[str, Any]
 
 _SOUGHT: Final = ("username", "email", "firstname", "lastname")
 

@@ -4,7 +4,7 @@ import json
 import re
 import sqlite3
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
 
 from sandbox.moodle import access, fields
 from sandbox.moodle.access import Caller
@@ -16,8 +16,7 @@ from sandbox.moodle.errors import (
     password_policy,
     write_failed,
 )
-
-Json = dict[str, Any]
+from shared.json_types import Json
 
 LENGTHS: Final[Mapping[str, int]] = {
     "username": 100,

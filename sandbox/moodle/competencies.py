@@ -4,11 +4,11 @@ import json
 import sqlite3
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from sandbox import database
+from shared.json_types import Json
 
-Json = dict[str, Any]
 SCHEMA: Final = """
 create table if not exists scale (id integer primary key autoincrement, items text not null);
 create table if not exists framework (

@@ -16,8 +16,8 @@ from sandbox.moodle import access
 from sandbox.moodle.access import Caller
 from sandbox.moodle.errors import invalid_parameter, no_course_access, no_record, refused
 from sandbox.moodle.params import Node, Struct, Value
+from shared.json_types import Json
 
-Json = dict[str, Any]
 Work = Callable[[sqlite3.Connection, Caller, Json], Any]
 
 SCHEMA: Final = """

@@ -4,10 +4,9 @@ import json
 import re
 import sqlite3
 from datetime import UTC, date, datetime, time, timedelta
-from typing import Any
 from zoneinfo import ZoneInfo
 
-Json = dict[str, Any]
+from shared.json_types import Json
 
 
 def store(db: sqlite3.Connection, user: int, given: list[dict[str, str]], zone: ZoneInfo) -> None:

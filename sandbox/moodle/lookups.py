@@ -3,13 +3,12 @@
 import re
 import sqlite3
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Final
 
 from sandbox.moodle import fields
 from sandbox.moodle.access import ALL_DETAILS, DETAILS, FULL_NAMES, IDENTITY, Caller
 from sandbox.moodle.errors import coding_error, invalid_parameter, key_already_set
-
-Json = dict[str, Any]
+from shared.json_types import Json
 
 _NEEDED: Final = {"username": ALL_DETAILS, "idnumber": ALL_DETAILS, "auth": ALL_DETAILS, "email": IDENTITY}
 _NAMES: Final = ("firstname", "lastname")

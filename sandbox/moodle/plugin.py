@@ -11,8 +11,7 @@ from sandbox.moodle.errors import MoodleError, invalid_parameter, no_permission
 from sandbox.moodle.params import Node, Struct, Value
 from sandbox.moodle.ratings import FUNCTIONS as RATINGS
 from sandbox.moodle.ratings import GRADE, Work, scaled
-
-Json = dict[str, Any]
+from shared.json_types import Json
 
 
 def _ask(db: sqlite3.Connection, caller: Caller, asked: Json) -> str:

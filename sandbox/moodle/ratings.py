@@ -10,8 +10,8 @@ from sandbox.moodle import access
 from sandbox.moodle.access import Caller
 from sandbox.moodle.errors import invalid_parameter, invalid_persistent, no_permission, no_record
 from sandbox.moodle.params import Many, Node, Struct, Value
+from shared.json_types import Json
 
-Json = dict[str, Any]
 Work = Callable[[sqlite3.Connection, Caller, Json], Any]
 
 GRADE: Final = "core_competency_grade_competency"

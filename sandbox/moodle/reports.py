@@ -18,8 +18,8 @@ from sandbox.moodle.access import Caller
 from sandbox.moodle.errors import invalid_parameter, no_record, report_refused
 from sandbox.moodle.params import Node, Struct, Value
 from sandbox.moodle.ratings import told
+from shared.json_types import Json
 
-Json = dict[str, Any]
 Work = Callable[[sqlite3.Connection, Caller, Json], Any]
 
 TIME: Final = "completion:timecompleted"

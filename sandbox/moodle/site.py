@@ -24,10 +24,10 @@ from sandbox.moodle.params import Tree
 from sandbox.moodle.ratings import GRADE
 from sandbox.moodle.reports import Reports
 from sandbox.moodle.schema import SERVICE_ACCOUNT, TOKEN
+from shared.json_types import Json
 
 __all__ = ["SERVICE_ACCOUNT", "TOKEN", "Faults", "SandboxMoodle"]
 
-Json = dict[str, Any]
 State = Literal["", "sitemaintenance", "maintenance-page", "services-off", "dbconnectionfailed", "busy"]
 
 

@@ -11,9 +11,9 @@ from zoneinfo import ZoneInfo
 
 from sandbox import database
 from sandbox.totara import state
-from sandbox.totara.engine import Json
 from sandbox.totara.state import FieldType, TotaraSettings
 from shared.files import put_file
+from shared.json_types import Json
 
 #: Accounts the site has by itself.
 OWN: Final = ("guest", "admin", "apiservice")

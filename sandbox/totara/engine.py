@@ -26,8 +26,8 @@ from graphql import (
 
 from sandbox.totara.schema import COUNTED, PLUGIN, ROOT_POINTS, SDL
 from sandbox.totara.state import TotaraSettings
+from shared.json_types import Json
 
-Json = dict[str, Any]
 Resolver = Callable[..., Any]
 
 #: Totara leaves out fields it does not know, where the language would refuse the document.

@@ -6,9 +6,10 @@ from typing import Final
 from zoneinfo import ZoneInfo
 
 from sandbox.totara import state
-from sandbox.totara.engine import Json, RefusedError
+from sandbox.totara.engine import RefusedError
 from sandbox.totara.state import TotaraSettings
 from sandbox.totara.users import referred
+from shared.json_types import Json
 
 NO_JOB: Final = "Job assignment does not exist or you do not have permission to manage it."
 

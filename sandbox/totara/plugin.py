@@ -18,8 +18,9 @@ from sandbox.totara.certifications import state as certs
 from sandbox.totara.certifications import upload
 from sandbox.totara.certifications.file import UploadSettings
 from sandbox.totara.certifications.rules import METHODS, UnusableSettingsError, recertified
-from sandbox.totara.engine import Json, RefusedError
+from sandbox.totara.engine import RefusedError
 from sandbox.totara.state import TotaraSettings
+from shared.json_types import Json
 
 NAME: Final = "local_esrbridge"
 REFUSED: Final = (

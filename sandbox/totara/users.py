@@ -9,8 +9,9 @@ from typing import Final
 from zoneinfo import ZoneInfo
 
 from sandbox.totara import state
-from sandbox.totara.engine import Json, RefusedError
+from sandbox.totara.engine import RefusedError
 from sandbox.totara.state import AUTHS, USER_COLUMNS, USER_LIMITS, TotaraSettings
+from shared.json_types import Json
 
 NOBODY: Final = "There was a problem finding a single user record match or you do not have sufficient capabilities."
 SORTS: Final = ("id", "firstname", "lastname", "username", "timemodified")

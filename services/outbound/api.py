@@ -1,6 +1,6 @@
 """API of ``outbound``: what is desired and accepted, completion files on demand, and decisions on completions."""
 
-from typing import Annotated, Any
+from typing import Annotated
 
 from fastapi import APIRouter, HTTPException, Path, Query
 
@@ -13,9 +13,9 @@ from shared.config import BridgeConfig
 from shared.db.engine import Reader
 from shared.db.unit import Work
 from shared.errors import DecisionError
+from shared.json_types import Json
 
 Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
-Json = dict[str, Any]
 
 
 def make_router(reader: Reader, config: BridgeConfig, completions: CompletionFiles, work: Work) -> APIRouter:

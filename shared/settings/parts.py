@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
@@ -13,13 +13,12 @@ from shared.config.reading import Reading, TrustSection
 from shared.errors import ConfigurationError
 from shared.esr.contract import check_vpd
 from shared.esr.profile import load_profile
+from shared.json_types import Json
 from shared.kept_text import KeptText, text_at
 from shared.lms.files.profile import completions_profile
 from shared.saved.text import NotTextError
 
 CONSOLE: Final = "console"
-
-Json = Mapping[str, Any]
 
 
 @dataclass(frozen=True, slots=True)

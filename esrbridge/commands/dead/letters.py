@@ -10,7 +10,7 @@ from rich.console import Console
 
 from esrbridge.commands.dead import runs
 from esrbridge.commands.dead.at import letters_at
-from esrbridge.commands.options import Json, Now, Trust, Why, answer, awaited, failing, out
+from esrbridge.commands.options import JsonOption, Now, Trust, Why, answer, awaited, failing, out
 from shared.choices import LetterState
 from shared.errors import ConfigurationError
 
@@ -33,7 +33,7 @@ def list_(
     staff: Annotated[str, typer.Option(help="Only letters about this staff number.")] = "",
     assignee: Annotated[str, typer.Option(help="Only letters that this person looks after.")] = "",
     limit: Annotated[int, typer.Option(min=1, help="How many at most.")] = 10_000,
-    json_: Json = False,
+    json_: JsonOption = False,
 ) -> None:
     """List records that failed by file and line."""
     from services.console.dead_letters.search import Search
@@ -53,7 +53,7 @@ def list_(
 
 
 @app.command("groups")
-def groups_(target: Target, trust: Trust = "", state: LetterState = "open", json_: Json = False) -> None:
+def groups_(target: Target, trust: Trust = "", state: LetterState = "open", json_: JsonOption = False) -> None:
     """List the causes of records that failed, the largest group first, with what to do about each."""
     found = awaited(letters_at(target, trust).groups(state))
     if json_:
@@ -105,7 +105,7 @@ def replay(
     why: Why = "replayed from the command line",
     trust: Trust = "",
     now: Now = None,
-    json_: Json = False,
+    json_: JsonOption = False,
 ) -> None:
     """Send records to the queues they came from, and say what became of them."""
     with failing():

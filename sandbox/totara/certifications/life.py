@@ -19,8 +19,8 @@ from sandbox.totara.certifications import state as certs
 from sandbox.totara.certifications.file import UploadSettings
 from sandbox.totara.certifications.rules import METHODS, recertified
 from sandbox.totara.certifications.state import Record
-from sandbox.totara.engine import Json
 from shared.files import put_file
+from shared.json_types import Json
 
 _PERSON: Final = (
     "select t.*, u.username, u.idnumber as user_idnumber, c.idnumber as certification{} from {} t "

@@ -1,8 +1,8 @@
 """What may be decided about a file, in words that say what follows from it."""
 
-from typing import Any, Final
+from typing import Final
 
-Json = dict[str, Any]
+from shared.json_types import Json
 
 RELEASE: Final = {
     "F006": "Release it: whatever the missing file said is lost until ESR sends it again",

@@ -9,15 +9,15 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime
-from typing import Any, Final, Literal
+from typing import Final, Literal
 
 from services.console.needs.acknowledgements import Acknowledgement
 from services.console.web import words
 from shared.attention.matters import Matter, What
 from shared.clock import LONDON
+from shared.json_types import Json
 
 State = Literal["act", "wait", "good"]
-Json = dict[str, Any]
 
 RUNNING: Final = frozenset({"received", "checked", "ready", "splitting", "split"})
 _DATE: Final = re.compile(r"(?<!\d)(20\d{6})(?!\d)")

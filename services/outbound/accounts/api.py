@@ -1,7 +1,7 @@
 """API of ``outbound`` about people's accounts: what waits for an operator, and what an operator decides."""
 
 from time import monotonic
-from typing import Annotated, Any, Final, Literal
+from typing import Annotated, Final, Literal
 
 from fastapi import APIRouter, HTTPException, Path, Query
 from pydantic import BaseModel, ConfigDict, Field
@@ -13,9 +13,9 @@ from services.outbound.reconcile import Reconciler
 from shared.db.engine import Reader
 from shared.db.unit import Work
 from shared.errors import DecisionError
+from shared.json_types import Json
 
 Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
-Json = dict[str, Any]
 LARGEST: Final = 2**63 - 1
 
 

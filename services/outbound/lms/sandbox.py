@@ -18,13 +18,12 @@ from services.outbound.lms.port import (
     Sought,
 )
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
+from shared.json_types import Json
 from shared.lms.responses import create_connection_error, raise_for_refusal
 from shared.network.http_client import create_external_client
 
 DEADLINE: Final = 30.0
 AT_ONCE: Final = 200
-
-Json = dict[str, Any]
 
 
 class SandboxDriver:

@@ -11,8 +11,8 @@ from services.console.web.access.rights import Right
 from services.console.web.doing import SAY_WHY, act, ask, handles, told, why_of
 from services.console.web.reads import RefusedError
 from services.console.web.site import Page, PageError, Visit
+from shared.json_types import Json
 
-Json = dict[str, Any]
 PAGE: Final = 50
 STATES: Final = {
     "open": "Nobody has decided",

@@ -10,8 +10,8 @@ from services.console.web.deciding import choices_of
 from services.console.web.doing import SAY_WHY, act, ask_if, number_of, told, why_of
 from services.console.web.reads import RefusedError
 from services.console.web.site import Page, Visit
+from shared.json_types import Json
 
-Json = dict[str, Any]
 PEOPLE: Final = 20
 DAYS: Final = 10
 HELD: Final = 1000

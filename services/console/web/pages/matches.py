@@ -7,8 +7,7 @@ from starlette.responses import RedirectResponse, Response
 from services.console.web.doing import SAY_WHY, act, ask, ask_if, handles, number_of, told, why_of
 from services.console.web.reads import RefusedError
 from services.console.web.site import Page, PageError, Visit
-
-Json = dict[str, Any]
+from shared.json_types import Json
 
 REASONS: Final = {
     "ni-number-agrees-alone": "The NI number is the same, but birth date or last name are not, or are not known.",

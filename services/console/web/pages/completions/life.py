@@ -1,11 +1,11 @@
 """What operators decided about a completion, and what can be decided about it now."""
 
-from typing import Any, Final
+from typing import Final
 
 from services.console.web.doing import ask_if
 from services.console.web.site import Visit
+from shared.json_types import Json
 
-Json = dict[str, Any]
 MOST_REFERENCES: Final = 5
 
 WORDS: Final = {

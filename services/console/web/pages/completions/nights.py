@@ -12,6 +12,7 @@ from services.console.web.pages.completions import lists
 from services.console.web.pages.completions.life import decided_about, offers
 from services.console.web.reads import RefusedError
 from services.console.web.site import Page, PageError, Visit
+from shared.json_types import Json
 
 NIGHTS: Final = timedelta(days=30)
 LIVES: Final = 50
@@ -20,7 +21,6 @@ MOST_PEOPLE: Final = 5
 COUNTED: Final = 1000
 
 Problem = tuple[str, str]
-Json = dict[str, Any]
 
 DONE: Final = {
     "resend": "It is sent again with the next file, marked as a resend.",

@@ -20,8 +20,7 @@ from services.console.web.pages.compliance.plot import change, plot
 from services.console.web.reads import ReadError
 from services.console.web.sheets import Form, Table, table_file
 from services.console.web.site import Page, Visit
-
-Json = dict[str, Any]
+from shared.json_types import Json
 
 SHOWN: Final = 15
 """Bars that are there at once, and on a printed page; the others unfold."""

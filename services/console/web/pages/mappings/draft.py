@@ -1,6 +1,6 @@
 """The draft of the mappings, edited: begun, line by line, or as a whole file."""
 
-from typing import Any, Final
+from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
@@ -12,8 +12,8 @@ from services.console.web.site import PageError, Visit
 from services.console.web.uploads import LONGEST
 from shared.config.mappings import Row, as_json, as_yaml, from_json, from_yaml
 from shared.errors import DecisionError
+from shared.json_types import Json
 
-Json = dict[str, Any]
 CHANGED: Final = "Somebody changed the mappings meanwhile. Look at them again, then decide"
 NEW: Final = "new"
 

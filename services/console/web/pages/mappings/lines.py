@@ -2,15 +2,15 @@
 
 import hashlib
 import re
-from typing import Any, Final
+from typing import Final
 
 import msgspec
 from pydantic import ValidationError
 
 from services.console.web.days import SAY_DAY, typed_day
 from shared.config.mappings import PERIOD, MappingSet, Row, as_json, from_json
+from shared.json_types import Json
 
-Json = dict[str, Any]
 Problem = tuple[str, str]
 
 FIELDS: Final = ("competence_id", "competence", "certification", "direction", "from", "until", "expiry", "period")

@@ -7,8 +7,8 @@ from typing import Any
 
 from services.console.web.doing import ask_if
 from services.console.web.site import Visit
+from shared.json_types import Json
 
-Json = dict[str, Any]
 Choice = tuple[str, str]
 """A value, and the words for it."""
 

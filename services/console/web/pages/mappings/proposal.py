@@ -1,7 +1,7 @@
 """The whole set for a trust at once: what is not mapped, each with the certification that fits, to be ticked."""
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
@@ -12,8 +12,8 @@ from services.console.web.pages.mappings.naming import Choice, choices
 from services.console.web.reads import RefusedError
 from services.console.web.site import Visit
 from shared.config.mappings import Row, as_json, from_json
+from shared.json_types import Json
 
-Json = dict[str, Any]
 Problem = tuple[str, str]
 REASON: Final = "Chosen from the proposal by subject, level and period"
 

@@ -17,8 +17,6 @@ from shared.saved.rows import UnreadableFileError
 from shared.saved.spoilt import SPOILT, restore_whole_number
 from shared.saved.tables import Table, Written, open_table
 
-Json = dict[str, Any]
-
 ID, COMPETENCE, CERTIFICATION, DIRECTION, FIRST, LAST, EXPIRY, PERIOD, NOTE = HEADINGS = (
     "Competence ID", "Competence in ESR", "Certification in the LMS", "Direction", "First day", "Last day",
     "Expiry sent to ESR", "Own period", "Note",

@@ -16,8 +16,8 @@ from services.console.web.pages.mappings.naming import names
 from services.console.web.reads import RefusedError
 from services.console.web.site import Page, PageError, Visit
 from shared.config.mappings import Row, as_yaml, from_json
+from shared.json_types import Json
 
-Json = dict[str, Any]
 SHOWN: Final = 20
 SAMPLE: Final = 3
 DONE: Final = {

@@ -2,8 +2,8 @@
 
 import asyncio
 import time
-from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Callable, Sequence
+from typing import Final
 
 from services.outbound.lms.moodle.accounts.change import APPLIED, rejected, unknown
 from services.outbound.lms.moodle.learning import notes
@@ -13,11 +13,10 @@ from services.outbound.lms.moodle.write import NOT_TRIED
 from services.outbound.lms.port import Answer
 from shared.config.moodle import MoodleSettings
 from shared.errors import LmsUnavailableError
+from shared.json_types import Json
 
 AT_ONCE: Final = 200
 """Ratings of one call: Moodle takes some hundredths of a second for each, and the call has to end in time."""
-
-Json = Mapping[str, Any]
 
 
 class ManyRatings:
