@@ -14,9 +14,9 @@ import httpx2
 from sandbox.moodle.access import FUNCTIONS, PLUGIN
 from sandbox.moodle.http import create_app
 from sandbox.moodle.site import TOKEN, SandboxMoodle
-from services.outbound.lms.moodle.driver import MoodleRest
-from services.outbound.lms.port import Account, Certification
 from shared.config.lms import LmsSettings
+from shared.lms.products.moodle.writer import MoodleRest
+from shared.lms.writer_port import Account, Certification
 
 PEOPLE = 100
 ACHIEVEMENTS = 7

@@ -24,7 +24,7 @@ from esrbridge.simulation import trust_section, write_config
 from sandbox.catalogue import COMPETENCES
 from sandbox.esr.system import SandboxEsr
 from sandbox.lms.site import SandboxLms
-from services.ingest.totara.listing import tell_changed
+from services.ingest.lms.certification_list import tell_changed
 from shared.accounting import GROUPS, WORDS
 from shared.clock import FixedClock
 from shared.events import ListedCertification

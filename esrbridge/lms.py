@@ -7,11 +7,11 @@ import httpx2
 
 from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
-from services.outbound.lms.sandbox import SandboxDriver
 from services.outbound.lms.site import Records, Site, make_site
 from shared.clock import Clock
 from shared.config import TrustConfig
 from shared.config.secret_file import secret
+from shared.lms.products.sandbox.writer import SandboxDriver
 
 IN_PROCESS: Final = "in-process:"
 """``lms.url`` beginning so names the sandbox LMS's state file, relative to the one-shot folder."""

@@ -5,10 +5,10 @@ from typing import Final
 from sqlalchemy import select
 
 from services.ingest.handlers import tell_complete
+from services.ingest.lms.certification_list import tell_certifications
 from services.ingest.schema import FILES
 from services.ingest.splitting import turns
 from services.ingest.store import told_of
-from services.ingest.totara.listing import tell_certifications
 from shared.db.unit import Unit
 from shared.retelling.retelling import Teller
 

@@ -8,7 +8,7 @@ the account as last accepted, so that retries, reordering and a rebuilt LMS are 
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from services.outbound.lms.port import Account
+from shared.lms.writer_port import Account
 
 Operation = Literal["ensure_account", "update_account", "suspend", "reactivate"]
 

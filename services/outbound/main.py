@@ -10,7 +10,7 @@ from services.outbound.accounts.directory import Directory
 from services.outbound.api import make_router
 from services.outbound.delivery.files import JOB, Deliverer
 from services.outbound.handlers import OutboundHandlers
-from services.outbound.lms.records import Records
+from services.outbound.lms.driver_store import Records
 from services.outbound.lms.site import MakeSite, make_site
 from services.outbound.person_file import HELD
 from services.outbound.reconcile import Reconciler

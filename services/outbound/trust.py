@@ -18,13 +18,13 @@ from services.outbound.learning.round import LearningRound
 from services.outbound.lms import refused
 from services.outbound.lms.circuit import Circuit
 from services.outbound.lms.credentials import Credentials, fits, sealed
-from services.outbound.lms.news import NewsDesk
-from services.outbound.lms.port import Finding
+from services.outbound.lms.deferred_results import NewsDesk
 from services.outbound.lms.site import Site
 from services.outbound.lms.standing import Standing
 from shared.config import TrustConfig
 from shared.db.unit import Work
 from shared.errors import ConfigurationError, LmsBusyError, LmsMisconfiguredError, TransientError
+from shared.lms.writer_port import Finding
 from shared.transient import code_of, is_of_database, is_transient, said_of
 
 NEWS_EVERY: Final = 60.0

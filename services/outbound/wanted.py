@@ -5,9 +5,9 @@ from dataclasses import replace
 from datetime import date, timedelta
 from typing import Final
 
-from services.outbound.lms.port import Account, HierarchyItem, JobAssignment, ProfileField
 from shared.config.accounts import AccountPolicy, FieldMapping
 from shared.events import HierarchyChanged, Job, Person
+from shared.lms.writer_port import Account, HierarchyItem, JobAssignment, ProfileField
 
 NO_MAIL_DOMAIN: Final = "no-mail.invalid"
 """An LMS demands an address; ``.invalid`` can never be delivered to (RFC 2606)."""

@@ -18,12 +18,12 @@ from pydantic import (
 
 from shared.config.accounts import AccountPolicy
 from shared.config.compliance import ComplianceSettings
-from shared.config.connections import Connection
 from shared.config.console import ConsoleSettings
 from shared.config.lms import LmsSettings
 from shared.config.notices import Place, TimeOfDay
 from shared.config.people import PeopleSettings
 from shared.config.secret_file import Sender
+from shared.config_types.connections import Connection
 
 Vpd = Annotated[str, StringConstraints(pattern=r"^[0-9]{3,4}$")]
 """Virtual Private Database number of an employer: three digits in Generic Outbound files, up to four elsewhere."""

@@ -6,8 +6,8 @@ from urllib.parse import urlsplit
 
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
-from shared.config.connections import Connection
-from shared.config.moodle import MoodleSettings
+from shared.config_types.connections import Connection
+from shared.lms.products.moodle.settings import MoodleSettings
 
 Driver = Literal[
     "files",
@@ -186,6 +186,11 @@ class LmsSettings(_Section):
     def plugin_secret(self) -> Path | None:
         """The file with what lets us ask Totara's plugin: the API client's secret, or a token of web services."""
         return self.graphql.client_secret_file if self.graphql.client_id else self.token_file
+
+    @property
+    def named_secret_files(self) -> list[Path]:
+        """The secret files that the settings name for the site's API, whether or not a driver uses them."""
+        return [path for path in (self.token_file, self.graphql.client_secret_file) if path is not None]
 
     @property
     def drivers(self) -> set[Driver]:

@@ -14,8 +14,8 @@ from pydantic import BaseModel, ConfigDict, Field, StringConstraints, Validation
 
 from shared.codes import Code
 from shared.config.bridge import Direction, Mapping, explain
-from shared.config.days import Day
 from shared.config.faults import faults_of, twice
+from shared.config_types.days import Day
 from shared.cstf import SUBJECTS, subject_of
 from shared.errors import DecisionError
 from shared.saved.written import NoYamlError, read_yaml

@@ -6,9 +6,9 @@ from functools import partial
 from pathlib import Path
 
 from shared.config import BridgeConfig, TrustConfig
-from shared.config.connections import Connection
 from shared.config.reading import TrustSection
 from shared.config.secret_file import Sender, read_sender_tokens
+from shared.config_types.connections import Connection
 from shared.errors import ConfigurationError
 from shared.network.tls import create_ssl_context
 from shared.saved.secrets import read_secret

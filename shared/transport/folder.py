@@ -7,7 +7,7 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager, context
 from pathlib import Path
 from typing import TypeVar
 
-from shared.config.connections import Connection
+from shared.config_types.connections import Connection
 from shared.errors import TransportFolderError, TransportUnavailableError
 from shared.files import create_private_file
 from shared.transport.aside import Aside

@@ -12,7 +12,7 @@ from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from typing import Final
 
-from shared.config.connections import Connection
+from shared.config_types.connections import Connection
 from shared.errors import TransportFolderError, TransportUntrustedError
 from shared.transport.names import decoded
 from shared.transport.port import LONGEST_LISTING, Entry, Wanted

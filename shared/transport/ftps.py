@@ -10,7 +10,7 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager, context
 from pathlib import Path
 from typing import Final, TypeVar
 
-from shared.config.connections import Connection
+from shared.config_types.connections import Connection
 from shared.errors import (
     TransportFolderError,
     TransportRefusedError,

@@ -5,7 +5,7 @@ from importlib import import_module
 from typing import Final
 
 from shared.config import BridgeConfig
-from shared.config.connections import Connection
+from shared.config_types.connections import Connection
 from shared.transport.port import Remote, Session
 from shared.transport.rounds import Line
 

@@ -8,7 +8,7 @@ from typing import Any, Final, cast
 
 import asyncssh
 
-from shared.config.connections import Connection, check_host_keys
+from shared.config_types.connections import Connection, check_host_keys
 from shared.errors import (
     ConfigurationError,
     TransportFolderError,

@@ -13,12 +13,12 @@ from cryptography import x509
 from esrbridge.targets import remote
 from services.console.web.access.oidc import Provider
 from services.console.web.reads import over_http
-from services.outbound.lms.sandbox import SandboxDriver
 from shared.config.console import ConsoleSettings, ServiceAddresses, SignIn
 from shared.config.lms import LmsSettings
 from shared.errors import BridgeError, LmsUnavailableError
-from shared.lms.moodle.call import MoodleCall
-from shared.lms.totara.call import TotaraCall
+from shared.lms.products.sandbox.writer import SandboxDriver
+from shared.lms.products.totara.client import TotaraCall
+from shared.lms.web_services.client import MoodleCall
 from shared.tracing.spans import Spans
 from tests.integration.transport.servers import LOOPBACK, Authority, make_authority
 from tests.support.waiting import TIMEOUT_SECONDS

@@ -14,7 +14,7 @@ import structlog
 
 from services.ingest.arrival import collected
 from shared.config import BridgeConfig
-from shared.config.connections import Connection
+from shared.config_types.connections import Connection
 from shared.db.unit import Work
 from shared.errors import TransportFolderError, TransportUnavailableError
 from shared.transport.local import Landing, clear_unfinished

@@ -18,19 +18,19 @@ import structlog
 from services.ingest.arrival import collected
 from services.ingest.arrival.keeping import Archived, keep
 from services.ingest.domain import FROM_MOODLE
+from services.ingest.lms import report_store as ledger
 from services.ingest.lms.batch import as_file
-from services.ingest.moodle import ledger
-from services.ingest.moodle.ledger import ReadSoFar
-from services.ingest.moodle.report import FIRST, Report, Row
-from services.ingest.moodle.seconds import Seconds
+from services.ingest.lms.report_store import ReadSoFar
 from services.ingest.store import Arrival
 from shared.clock import LONDON
 from shared.config import TrustConfig
 from shared.config.secret_file import secret
 from shared.db.unit import Work
 from shared.lms.files import FIELDS
-from shared.lms.moodle.call import MoodleCall
+from shared.lms.products.moodle.completion_times import Seconds
+from shared.lms.products.moodle.report import FIRST, Report, Row
 from shared.lms.throttle import Throttled
+from shared.lms.web_services.client import MoodleCall
 from shared.network.http_client import create_external_transport
 from shared.transport.rounds import Done, Line, Pace, Rounds
 

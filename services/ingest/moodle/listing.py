@@ -7,13 +7,13 @@ from urllib.parse import urlsplit
 
 import httpx2
 
-from services.ingest.totara.listing import tell_changed
+from services.ingest.lms.certification_list import tell_changed
 from shared.config import TrustConfig
 from shared.config.secret_file import secret
 from shared.db.unit import Work
 from shared.errors import LmsUnavailableError
-from shared.lms.moodle.call import MoodleCall
 from shared.lms.throttle import Throttled
+from shared.lms.web_services.client import MoodleCall
 from shared.network.http_client import create_external_transport
 from shared.transport.rounds import Done, Line, Pace, Rounds
 

@@ -20,15 +20,15 @@ from services.ingest.arrival import collected
 from services.ingest.arrival.keeping import Archived, keep
 from services.ingest.domain import FROM_TOTARA
 from services.ingest.lms.batch import as_file
+from services.ingest.lms.certification_list import tell_changed
 from services.ingest.schema import TOTARA_READS
 from services.ingest.store import Arrival
-from services.ingest.totara.listing import tell_changed
 from shared.config import TrustConfig
 from shared.config.secret_file import secret
 from shared.db.unit import Unit, Work
 from shared.lms.files import HISTORY
+from shared.lms.products.totara.plugin_client import Plugin, plugin_of
 from shared.lms.throttle import Throttled
-from shared.lms.totara.plugin import Plugin, plugin_of
 from shared.network.http_client import create_external_transport
 from shared.transport.rounds import Done, Line, Pace, Rounds
 

@@ -10,12 +10,12 @@ from services.outbound.accounts import guard, matches
 from services.outbound.accounts.linking import NO_CAUSE, TAKEN
 from services.outbound.accounts.matches import Decision, Held
 from services.outbound.accounts.matching import plain
-from services.outbound.lms.port import Candidate
 from services.outbound.schema import ACCOUNTS, DECISIONS, GUARDS
 from shared.choices import MOST_ROWS
 from shared.db.unit import Work
 from shared.errors import DecisionError
 from shared.events import PersonLinked
+from shared.lms.writer_port import Candidate
 from shared.service.credentials import describe_credential
 
 Verdict = Literal["link", "new", "undo"]

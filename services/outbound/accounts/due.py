@@ -14,8 +14,8 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.gates import ACCOUNT_GATE, GATE
-from services.outbound.lms.port import Account
 from shared.events import Person
+from shared.lms.writer_port import Account
 
 CLOSING: Final = (
     "{row}.closes_on <= :day AND {row}.seen IS NOT NULL AND NOT (CAST({row}.seen->>'suspended' AS boolean)) "

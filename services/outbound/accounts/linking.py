@@ -11,11 +11,11 @@ from services.outbound.accounts.due import AccountRow, Noted, note_accounts
 from services.outbound.accounts.matches import Decision, Found, Held
 from services.outbound.accounts.matching import Match, Reason, decide, plain, taken_by
 from services.outbound.domain import Step
-from services.outbound.lms.port import Account, Accounts, Answer, Candidate, Sought
 from services.outbound.wanted import idnumber
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit import Unit, Work
+from shared.lms.writer_port import Account, Accounts, Answer, Candidate, Sought
 
 GONE = frozenset({"unknown-account"})
 """Refusals that say no account has the idnumber. Of one that is given back: the last attempt was cut short."""

@@ -11,8 +11,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts.matching import Match
 from services.outbound.desired import REDELIVER
-from services.outbound.lms.port import Candidate
 from services.outbound.schema import DECISIONS
+from shared.lms.writer_port import Candidate
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,8 +11,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final, Literal
 
-from services.outbound.lms.port import Candidate, Sought
 from shared.config.accounts import LinkSettings
+from shared.lms.writer_port import Candidate, Sought
 
 Reason = Literal[
     "",

@@ -9,8 +9,8 @@ from typing import Final
 from sqlalchemy import text
 
 from services.outbound.accounts import due
-from services.outbound.lms.port import Accounts, Misses
 from shared.db.unit import Work
+from shared.lms.writer_port import Accounts, Misses
 
 
 async def look_for_missing(work: Work, vpd: str, accounts: Accounts) -> int:

@@ -15,11 +15,11 @@ from services.outbound.accounts.substitutes import substitute_refused_values
 from services.outbound.domain import Step, next_step
 from services.outbound.learning import due as due_learning
 from services.outbound.lms import refused
-from services.outbound.lms.port import Account, Accounts, Answer
 from services.outbound.wanted import as_owned, looked_up, wanted_account
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit import Unit, Work
+from shared.lms.writer_port import Account, Accounts, Answer
 from shared.tracing.tracer import TRACER
 
 Taken = tuple[AccountRow, Step]

@@ -7,11 +7,11 @@ import re
 from dataclasses import replace
 from typing import Final
 
-from services.outbound.lms.moodle.accounts.rules import LENGTHS, PROTECTED, is_email
-from services.outbound.lms.port import Account
 from services.outbound.wanted import NO_MAIL_DOMAIN
 from shared.codes import AccountCode
 from shared.config.lms import Driver
+from shared.lms.products.moodle.accounts.rules import LENGTHS, PROTECTED, is_email
+from shared.lms.writer_port import Account
 from shared.saved.transliteration import transliterate
 
 NO_NAME: Final = "-"

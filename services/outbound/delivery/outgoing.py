@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from shared.config.connections import Connection
+from shared.config_types.connections import Connection
 from shared.errors import StorageUnavailableError
 from shared.transport.local import opened, read_block, storage_explained
 from shared.transport.names import decoded, is_safe

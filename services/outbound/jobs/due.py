@@ -9,8 +9,8 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.gates import ACCOUNT_GATE, GATE
-from services.outbound.lms.port import HierarchyItem, JobAssignment
 from shared.events import HierarchyChanged, Person
+from shared.lms.writer_port import HierarchyItem, JobAssignment
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,12 +11,12 @@ from typing import Final
 from services.outbound.jobs import due as due_jobs
 from services.outbound.jobs.due import Holding, ItemRow, JobsRow, NotedJobs
 from services.outbound.lms import refused
-from services.outbound.lms.port import Answer, HierarchyItem, JobAssignment, Jobs
 from services.outbound.wanted import ended_jobs, wanted_item, wanted_jobs
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit import Work
 from shared.errors import LmsBusyError
+from shared.lms.writer_port import Answer, HierarchyItem, JobAssignment, Jobs
 
 NO_CAUSE: Final = events.Cause("", "", 0)
 _GONE: Final = ("leaver", "out_of_scope", "unknown")

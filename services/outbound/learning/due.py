@@ -9,7 +9,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.gates import GATE
-from services.outbound.lms.port import Answer
+from shared.lms.writer_port import Answer
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,12 +13,12 @@ from services.outbound.accounts import due as due_accounts
 from services.outbound.learning import due as due_learning
 from services.outbound.learning.due import DeliveryRow
 from services.outbound.lms import refused
-from services.outbound.lms.port import Answer, Certification, Evidence, Learning, Withdraws
 from services.outbound.wanted import idnumber
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit import Work
 from shared.errors import LmsBusyError
+from shared.lms.writer_port import Answer, Certification, Evidence, Learning, Withdraws
 from shared.tracing.tracer import TRACER
 
 NO_CAUSE: Final = events.Cause("", "", 0)

@@ -13,11 +13,11 @@ from typing import Final, Literal
 from sqlalchemy import TextClause, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.lms.port import TellsLater
 from services.outbound.lms.site import Site
 from services.outbound.schema import REFUSED_LEARNING
 from shared import events
 from shared.db.unit import Unit
+from shared.lms.writer_port import TellsLater
 
 NO_CAUSE: Final = events.Cause("", "", 0)
 

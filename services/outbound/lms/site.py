@@ -5,24 +5,24 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Protocol
 
-from services.outbound.lms.files import FilesDriver
-from services.outbound.lms.moodle.driver import MoodleRest
-from services.outbound.lms.notebook import Storage
-from services.outbound.lms.port import Account, Accounts, Channel, Jobs, Learning
-from services.outbound.lms.sandbox import SandboxDriver
-from services.outbound.lms.totara.completion_upload import memory as uploads
-from services.outbound.lms.totara.completion_upload.driver import CompletionUpload
-from services.outbound.lms.totara.graphql.driver import TotaraGraphql
-from services.outbound.lms.totara.hr_import import memory as imports
-from services.outbound.lms.totara.hr_import.driver import HrImport
-from services.outbound.lms.totara.plugin import TotaraPlugin
-from services.outbound.lms.totara.slot import make_slot
 from shared.clock import Clock
 from shared.config import TrustConfig
 from shared.config.lms import Driver
 from shared.config.secret_file import secret
+from shared.lms.driver_state import Storage
+from shared.lms.products.files.writer import FilesDriver
+from shared.lms.products.moodle.writer import MoodleRest
+from shared.lms.products.sandbox.writer import SandboxDriver
+from shared.lms.products.totara.completion_upload import state as uploads
+from shared.lms.products.totara.completion_upload.writer import CompletionUpload
+from shared.lms.products.totara.drop_folder import make_slot
+from shared.lms.products.totara.graphql.writer import TotaraGraphql
+from shared.lms.products.totara.hr_import import state as imports
+from shared.lms.products.totara.hr_import.writer import HrImport
+from shared.lms.products.totara.plugin_client import Plugin, plugin_of
+from shared.lms.products.totara.plugin_writer import TotaraPlugin
 from shared.lms.throttle import Throttled
-from shared.lms.totara.plugin import Plugin, plugin_of
+from shared.lms.writer_port import Account, Accounts, Channel, Jobs, Learning
 from shared.network.http_client import create_external_transport
 
 

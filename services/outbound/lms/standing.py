@@ -14,7 +14,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.lms.circuit import Circuit
-from services.outbound.lms.port import Finding
+from shared.lms.writer_port import Finding
 
 
 @dataclass(slots=True)

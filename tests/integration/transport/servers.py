@@ -23,7 +23,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from esrbridge.local.processes import free_ports
-from shared.config.connections import Connection
+from shared.config_types.connections import Connection
 from tests.support.prerequisites import require_program
 from tests.support.waiting import eventually_sync, is_listening
 

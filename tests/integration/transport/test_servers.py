@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from esrbridge.local.processes import free_ports
-from shared.config.connections import Connection
+from shared.config_types.connections import Connection
 from shared.errors import BridgeError, StorageUnavailableError, TransportFolderError, TransportUnavailableError
 from shared.transport.names import wanted_by
 from shared.transport.port import Entry, Session

@@ -11,7 +11,7 @@ import asyncssh
 import pytest
 from cryptography import x509
 
-from shared.config.connections import Connection
+from shared.config_types.connections import Connection
 from shared.errors import (
     ConfigurationError,
     TransportFolderError,

@@ -21,18 +21,18 @@ from sandbox.moodle.http import create_app
 from sandbox.moodle.site import SERVICE_ACCOUNT, TOKEN, SandboxMoodle
 from services.ingest.arrival import keeping
 from services.ingest.arrival.archive import Archive
+from services.ingest.lms import report_store as moodle_ledger
 from services.ingest.moodle import completions as moodle_completions
-from services.ingest.moodle import ledger as moodle_ledger
-from services.ingest.moodle import report as moodle_report
 from services.ingest.moodle.completions import MoodleReader
 from services.ingest.schema import FILES, MOODLE_READS
 from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.config.lms import LmsSettings
-from shared.config.moodle import MoodleCompletions, MoodleSettings
 from shared.db.engine import make_engine
 from shared.db.unit import Work
 from shared.lms.files import own_profile, read_completions
+from shared.lms.products.moodle import report as moodle_report
+from shared.lms.products.moodle.settings import MoodleCompletions, MoodleSettings
 from shared.messaging.memory import MemoryBroker
 from shared.transport.rounds import Pace
 

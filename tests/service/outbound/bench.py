@@ -18,8 +18,6 @@ from sandbox.lms.site import SandboxLms
 from services.outbound.accounts.desk import AccountDesk
 from services.outbound.accounts.directory import Directory
 from services.outbound.handlers import OutboundHandlers
-from services.outbound.lms.port import Learning
-from services.outbound.lms.sandbox import SandboxDriver
 from services.outbound.lms.site import Site
 from services.outbound.reconcile import Reconciler
 from services.outbound.trust import TrustReconciler
@@ -30,6 +28,8 @@ from shared.db.engine import make_engine
 from shared.db.migrate import login
 from shared.db.unit import Work
 from shared.events import Cause, Event, Person, PersonEvent, PersonState
+from shared.lms.products.sandbox.writer import SandboxDriver
+from shared.lms.writer_port import Learning
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS

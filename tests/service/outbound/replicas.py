@@ -13,7 +13,6 @@ from sqlalchemy.engine import make_url
 from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
 from services.outbound.handlers import OutboundHandlers
-from services.outbound.lms.sandbox import SandboxDriver
 from services.outbound.lms.site import Site
 from services.outbound.reconcile import Reconciler
 from services.outbound.trust import TrustReconciler
@@ -24,6 +23,7 @@ from shared.db.engine import make_engine
 from shared.db.migrate import login
 from shared.db.unit import Work
 from shared.events import Cause, Event, Person
+from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS

@@ -7,9 +7,9 @@ from sqlalchemy import text
 
 from sandbox.lms.operations import Adopt, Reactivate, UpdateAccount
 from services.outbound.lms import refused
-from services.outbound.lms.news import NewsDesk
-from services.outbound.lms.port import Answer, News
+from services.outbound.lms.deferred_results import NewsDesk
 from shared import events
+from shared.lms.writer_port import Answer, News
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, somebody
 from tests.service.outbound.conftest import Open
 from tests.service.outbound.test_learning_withdrawn import achieved, states

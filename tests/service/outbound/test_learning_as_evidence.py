@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 from datetime import timedelta
 
-from services.outbound.lms.port import Answer, Certification
-from services.outbound.lms.sandbox import SandboxDriver
 from shared import events
+from shared.lms.products.sandbox.writer import SandboxDriver
+from shared.lms.writer_port import Answer, Certification
 from tests.service.outbound.bench import somebody
 from tests.service.outbound.conftest import Open
 from tests.service.outbound.test_learning_withdrawn import achieved, states

@@ -5,9 +5,9 @@ from pathlib import Path
 
 from sqlalchemy import text
 
-from services.outbound.lms.port import Answer, Certification, Evidence, Finding
-from services.outbound.lms.sandbox import SandboxDriver
 from shared import events
+from shared.lms.products.sandbox.writer import SandboxDriver
+from shared.lms.writer_port import Answer, Certification, Evidence, Finding
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, outbound_bench, somebody
 from tests.service.outbound.conftest import Open
 

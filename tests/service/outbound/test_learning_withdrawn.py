@@ -2,8 +2,8 @@
 
 from sqlalchemy import text
 
-from services.outbound.lms.sandbox import SandboxDriver
 from shared import events
+from shared.lms.products.sandbox.writer import SandboxDriver
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, somebody
 from tests.service.outbound.conftest import Open
 

@@ -10,10 +10,10 @@ from fastapi import FastAPI
 from sandbox.lms.values import Answer
 from services.outbound.accounts.api import make_people_router
 from services.outbound.lms import refused
-from services.outbound.lms.port import News
 from shared import events
 from shared.attention.matters import What
 from shared.db.engine import Reader
+from shared.lms.writer_port import News
 from tests.service.outbound.accounts.conftest import many, suspended
 from tests.service.outbound.accounts.test_attention import told
 from tests.service.outbound.accounts.test_jobs import FOLLOW, job, organisation

@@ -12,11 +12,11 @@ from sandbox.totara.http import create_app as totara_app
 from sandbox.totara.site import SandboxTotara
 from services.outbound.lms.circuit import LONGEST_WAIT
 from services.outbound.lms.site import Site
-from services.outbound.lms.totara.graphql.driver import TotaraGraphql
 from shared.config import TrustConfig
+from shared.lms.products.totara.graphql.writer import TotaraGraphql
 from tests.service.outbound.bench import somebody, wait
 from tests.service.outbound.replicas import CLAIM, FERN, ROWAN, Door, Lms, renamed, replicas
-from tests.unit.services.outbound.lms import rig_totara
+from tests.unit.shared.lms.conformance import rig_totara
 
 PEOPLE = [somebody(str(9_000_100 + number)) for number in range(20)]
 

@@ -13,14 +13,14 @@ from sqlalchemy.exc import DBAPIError
 
 from esrbridge.embedded import as_role
 from services.outbound.lms.circuit import MISCONFIGURED_WAIT
-from services.outbound.lms.records import Records, SiteMemory
+from services.outbound.lms.driver_store import Records, SiteMemory
 from services.outbound.lms.site import make_site
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from tests.service.outbound.bench import somebody, wait
 from tests.service.outbound.replicas import Replica, replicas
-from tests.unit.services.outbound.lms.rig_totara import ImportSite
-from tests.unit.services.outbound.lms.totara.hr_import.test_memory import RELEASED
+from tests.unit.shared.lms.conformance.rig_totara import ImportSite
+from tests.unit.shared.lms.products.totara.hr_import.test_state import RELEASED
 
 FERN = somebody()
 

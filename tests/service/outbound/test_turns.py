@@ -8,14 +8,14 @@ from typing import Any
 from sandbox.moodle.http import create_app as moodle_app
 from sandbox.moodle.site import TOKEN
 from sandbox.totara.http import create_app as totara_app
-from services.outbound.lms.moodle.driver import MoodleRest
-from services.outbound.lms.sandbox import SandboxDriver
 from services.outbound.lms.site import Site
-from services.outbound.lms.totara.graphql.driver import TotaraGraphql
 from shared.config import TrustConfig
+from shared.lms.products.moodle.writer import MoodleRest
+from shared.lms.products.sandbox.writer import SandboxDriver
+from shared.lms.products.totara.graphql.writer import TotaraGraphql
 from shared.lms.throttle import Throttled
 from tests.service.outbound.replicas import CLAIM, FERN, ROWAN, Door, Lms, MakeSite, renamed, replicas
-from tests.unit.services.outbound.lms import rig_moodle, rig_totara
+from tests.unit.shared.lms.conformance import rig_moodle, rig_totara
 
 
 def paced(lms: Lms) -> tuple[MakeSite, list[float]]:

@@ -19,7 +19,6 @@ from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
 from services.competency.handlers import CompetencyHandlers
 from services.outbound.handlers import OutboundHandlers
-from services.outbound.lms.sandbox import SandboxDriver
 from services.outbound.lms.site import Site
 from services.outbound.reconcile import Reconciler
 from services.outbound.trust import TrustReconciler
@@ -29,6 +28,7 @@ from shared.clock import FixedClock
 from shared.config import BridgeConfig, TrustConfig
 from shared.db.unit import Work
 from shared.events import Cause
+from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS, LMS, RECORDS

@@ -23,8 +23,8 @@ from services.ingest.non_staff.files import NonStaffFiles
 from services.outbound.delivery.files import Deliverer
 from shared.clock import FixedClock
 from shared.config import BridgeConfig, TrustConfig
-from shared.config.connections import Connection
 from shared.config.lms import LmsSettings
+from shared.config_types.connections import Connection
 from shared.db.engine import make_engine
 from shared.db.unit import Work
 from shared.messaging.memory import MemoryBroker

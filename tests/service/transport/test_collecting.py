@@ -11,7 +11,7 @@ from esrbridge.local.processes import free_ports
 from services.ingest.arrival.collect import Collector
 from services.ingest.arrival.door import Door
 from services.ingest.schema import COLLECTED
-from shared.config.connections import Connection
+from shared.config_types.connections import Connection
 from shared.errors import StorageUnavailableError
 from shared.transport.rounds import Pace
 from tests.integration.transport.servers import Cable, Server, ftps

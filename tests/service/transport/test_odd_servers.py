@@ -9,7 +9,7 @@ from sqlalchemy import select
 from structlog.testing import capture_logs
 
 from services.outbound.schema import DELIVERED
-from shared.config.connections import Connection
+from shared.config_types.connections import Connection
 from tests.integration.transport.servers import PASSWORD, Server
 from tests.service.transport.conftest import Collect, Deliver, Now, Open, all_of, names, put
 

@@ -25,10 +25,7 @@ from services.competency.handlers import CompetencyHandlers
 from services.outbound.accounts import due
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.circuit import BUSY_WAIT
-from services.outbound.lms.port import Account
 from services.outbound.lms.site import Site
-from services.outbound.lms.totara.completion_upload.driver import CompletionUpload
-from services.outbound.lms.totara.slot import FolderSlot
 from services.outbound.reconcile import Reconciler
 from services.outbound.towards_esr import store
 from services.outbound.towards_esr.rules import decide
@@ -39,11 +36,14 @@ from shared.config import BridgeConfig, CompletionPolicy, TrustConfig
 from shared.config.lms import CompletionUploadSettings
 from shared.config.mappings import MappingSet
 from shared.db.unit import Work
+from shared.lms.products.totara.completion_upload.writer import CompletionUpload
+from shared.lms.products.totara.drop_folder import FolderSlot
+from shared.lms.writer_port import Account
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS, LMS, RECORDS
 from tests.service.outbound.bench import wait
-from tests.unit.services.outbound.lms.rig_totara import new_graphql
+from tests.unit.shared.lms.conformance.rig_totara import new_graphql
 
 VPD: Final = "999"
 FIRST_DAY: Final = date(2026, 3, 2)

@@ -7,9 +7,9 @@ import pytest
 
 from esrbridge.commands.compliance import _tell
 from services.ingest.arrival.archive import Archive
-from services.outbound.lms.totara.slot import make_slot
-from shared.config.connections import Connection
+from shared.config_types.connections import Connection
 from shared.files import put_file
+from shared.lms.products.totara.drop_folder import make_slot
 from shared.transport.folder import _write
 from shared.transport.local import Landing
 

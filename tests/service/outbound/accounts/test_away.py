@@ -10,13 +10,13 @@ from sqlalchemy.exc import DBAPIError
 
 from services.outbound.lms import standing
 from services.outbound.lms.circuit import LONGEST_WAIT
-from services.outbound.lms.port import Answer, Finding
 from services.outbound.lms.site import Site
 from services.outbound.trust import TrustReconciler
 from shared import events
 from shared.db.engine import make_engine
 from shared.errors import LmsBusyError, LmsUnavailableError
 from shared.lms.responses import create_connection_error
+from shared.lms.writer_port import Answer, Finding
 from shared.transient import code_of
 from tests.service.outbound.bench import VPD, OutboundBench, somebody
 from tests.service.outbound.conftest import Open

@@ -14,11 +14,11 @@ from sandbox.lms.site import SandboxLms
 from services.outbound.accounts import desk, matches
 from services.outbound.accounts.directory import Directory
 from services.outbound.accounts.matches import Decision
-from services.outbound.lms.port import Candidate, Sought
-from services.outbound.lms.sandbox import SandboxDriver
 from shared import events
 from shared.config.accounts import DirectorySettings
 from shared.errors import DecisionError, DirectoryUnavailableError
+from shared.lms.products.sandbox.writer import SandboxDriver
+from shared.lms.writer_port import Candidate, Sought
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, outbound_bench, somebody
 
 Open = Callable[..., AbstractAsyncContextManager[OutboundBench]]

@@ -5,9 +5,9 @@ import asyncio
 import pytest
 
 from sandbox.lms.operations import Adopt, UpdateAccount
-from services.outbound.lms.port import Account, Answer
-from services.outbound.lms.sandbox import SandboxDriver
 from shared import events
+from shared.lms.products.sandbox.writer import SandboxDriver
+from shared.lms.writer_port import Account, Answer
 from tests.service.outbound.accounts.test_links import FERN, Open, already, bench, keys, waiting
 from tests.service.outbound.bench import OutboundBench, somebody
 from tests.service.outbound.test_learning_withdrawn import achieved, states

@@ -8,10 +8,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.outbound.domain import Step, next_step
-from services.outbound.lms.port import Account
 from services.outbound.wanted import idnumber, wanted_account
 from shared.config.accounts import AccountPolicy
 from shared.events import Person, PersonState
+from shared.lms.writer_port import Account
 
 DAY = date(2026, 3, 3)
 POLICY = AccountPolicy()

@@ -8,11 +8,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.outbound.lms.port import HierarchyItem, JobAssignment, ProfileField
 from services.outbound.wanted import AT_ONCE, closes_on, ended_jobs, looked_up, title, wanted_account, wanted_item
 from services.outbound.wanted import wanted_jobs as jobs_for
 from shared.config.accounts import AccountPolicy
 from shared.events import Cause, HierarchyChanged, Job, Person, PersonState
+from shared.lms.writer_port import HierarchyItem, JobAssignment, ProfileField
 
 DAY = date(2026, 3, 3)
 JOBS = AccountPolicy(jobs=True, hierarchies=True)

@@ -12,10 +12,10 @@ from hypothesis import strategies as st
 
 from esrbridge.settings.passwords import administrators_url
 from services.console.web.access.guard import machines
-from shared.config.connections import Connection
 from shared.config.console import ConsoleSettings
 from shared.config.reading import read_settings
 from shared.config.secret_file import secret
+from shared.config_types.connections import Connection
 from shared.errors import ConfigurationError
 from shared.network.tls import create_ssl_context
 from shared.saved.secrets import read_key, read_secret

@@ -10,14 +10,14 @@ from hypothesis import strategies as st
 
 from services.outbound.accounts.guard import Suspensions, holds
 from services.outbound.lms.circuit import BUSY_WAIT, FIRST_WAIT, LONGEST_WAIT, MISCONFIGURED_WAIT, Circuit
-from services.outbound.lms.port import Account
 from services.outbound.lms.site import make_site
 from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy
 from shared.errors import LmsUnavailableError
 from shared.lms.throttle import Throttled
-from tests.unit.services.outbound.lms.shelf import Records
+from shared.lms.writer_port import Account
+from tests.unit.shared.lms.memory_storage import Records
 
 
 def test_a_site_that_was_away_is_left_alone_for_a_while() -> None:

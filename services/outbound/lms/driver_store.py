@@ -1,0 +1,62 @@
+"""What ``outbound`` holds in its database for the drivers of one trust."""
+
+from typing import Any, Final
+
+import msgspec
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncEngine
+
+from services.outbound.accounts import due
+from shared.lms.driver_state import Entries
+from shared.lms.writer_port import Account
+
+
+class Records:
+    """Accounts as the LMS last accepted them, and drivers' notebooks."""
+
+    def __init__(self, engine: AsyncEngine, vpd: str) -> None:
+        self._engine = engine
+        self._vpd = vpd
+
+    async def held(self, idnumber: str) -> Account | None:
+        """Return the account with an idnumber as the LMS last accepted it, or None."""
+        async with self._engine.connect() as connection:
+            return await due.last_seen(connection, self._vpd, idnumber)
+
+    def notebook(self, driver: str) -> "SiteMemory":
+        """Return where a driver keeps its notebook."""
+        return SiteMemory(self._engine, self._vpd, driver)
+
+
+class SiteMemory:
+    """Implements ``Storage``."""
+
+    def __init__(self, engine: AsyncEngine, vpd: str, driver: str) -> None:
+        self._engine = engine
+        self._whose = {"vpd": vpd, "driver": driver}
+
+    async def load(self) -> Entries:
+        """Return everything."""
+        async with self._engine.connect() as connection:
+            return {row.key: row.said for row in await connection.execute(_LOAD, self._whose)}
+
+    async def save(self, changed: Entries) -> None:
+        """Keep all of this or, on an error, nothing of it."""
+        said = {key: msgspec.json.encode(value).decode() for key, value in sorted(changed.items()) if value is not None}
+        entries: dict[str, Any] = {"keys": list(said), "said": list(said.values())}
+        async with self._engine.begin() as connection:
+            await connection.execute(_KEEP, self._whose | entries)
+            await connection.execute(_DROP, self._whose | {"keys": [key for key in changed if key not in said]})
+
+
+_LOAD: Final = text("SELECT key, said FROM outbound.site_memory WHERE vpd = :vpd AND driver = :driver")
+
+_KEEP: Final = text("""
+INSERT INTO outbound.site_memory (vpd, driver, key, said) SELECT :vpd, :driver, key, CAST(said AS jsonb)
+FROM unnest(CAST(:keys AS text[]), CAST(:said AS text[])) AS t(key, said)
+ON CONFLICT (vpd, driver, key) DO UPDATE SET said = excluded.said
+""")
+
+_DROP: Final = text(
+    "DELETE FROM outbound.site_memory WHERE vpd = :vpd AND driver = :driver AND key = ANY(CAST(:keys AS text[]))"
+)

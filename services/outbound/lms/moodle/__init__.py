@@ -1,1 +1,0 @@
-"""Driver ``moodle-rest``: accounts and competency ratings in Moodle."""

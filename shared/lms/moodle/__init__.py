@@ -1,1 +1,0 @@
-"""Speaking to Moodle's REST web services: one call, and what Moodle's error codes mean."""

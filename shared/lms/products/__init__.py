@@ -1,0 +1,1 @@
+"""One package for each LMS product. Only ``shared.lms.registry`` imports them."""

@@ -1,0 +1,1 @@
+"""The sandbox LMS, a simulator for demonstrations and tests."""

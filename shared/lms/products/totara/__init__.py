@@ -1,0 +1,1 @@
+"""Totara, through its GraphQL API, HR Import, completion upload and the ESR Bridge plugin."""

@@ -1,0 +1,181 @@
+"""Speaks to Totara's external API: a token, and lists of documents, each of which is done or refused by itself."""
+
+from collections.abc import Callable, Mapping, Sequence
+from http import HTTPStatus
+from time import monotonic
+from typing import Any, Final
+
+import httpx2
+
+from shared.config.lms import LmsSettings
+from shared.errors import BridgeError, LmsMisconfiguredError, LmsUnavailableError
+from shared.lms.products.totara.responses import LOST, TOKEN, UNTOLD, Reply, read_reply
+from shared.lms.responses import TOO_LARGE, create_connection_error, describe_redirect, raise_for_refusal
+from shared.network.http_client import create_external_client
+from shared.network.tls import describe_failure
+
+TOKEN_PATH: Final = "/totara/oauth2/token.php"  # noqa: S105 - a path
+API_PATH: Final = "/api/graphql.php"
+
+Document = Mapping[str, Any]
+"""A query or one mutation, with its variables."""
+
+_NEVER_SENT: Final = (
+    httpx2.ConnectError,
+    httpx2.ConnectTimeout,
+    httpx2.PoolTimeout,
+    httpx2.ProxyError,
+    httpx2.UnsupportedProtocol,
+)
+_NO_TOKEN: Final = "the LMS gives no token: check 'graphql.client_id', the client's secret and that it is enabled"  # noqa: S105
+_UNDECIDED: Final = (HTTPStatus.INTERNAL_SERVER_ERROR, HTTPStatus.BAD_GATEWAY, HTTPStatus.GATEWAY_TIMEOUT)
+
+
+class LostReplyError(LmsUnavailableError):
+    """The request may have been worked on, and no usable answer came."""
+
+
+class TotaraCall:
+    """One site, as its service account sees it. ``secret`` is asked again for each token, so that it can be changed."""
+
+    def __init__(
+        self, settings: LmsSettings, secret: Callable[[], str], transport: httpx2.AsyncBaseTransport | None = None
+    ) -> None:
+        self._client_id = settings.graphql.client_id
+        self._batch = settings.graphql.batch
+        self._secret = secret
+        self._token = ""
+        self._deferred: tuple[LmsUnavailableError, float] | None = None
+        """A request to wait that ``mutate`` could not raise without losing replies, and when the wait ends."""
+        self._client = create_external_client(
+            base_url=settings.url, timeout=settings.timeout_seconds, transport=transport
+        )
+
+    async def close(self) -> None:
+        """Close the connection pool."""
+        await self._client.aclose()
+
+    async def ask(self, document: Document) -> Reply:
+        """Return the reply to one document. Raises as ``ask_all``."""
+        return (await self.ask_all([document]))[0]
+
+    async def mutate(self, documents: Sequence[Document]) -> list[Reply]:
+        """Send mutations, some in each request, and return a reply to each; the code ``unknown`` where none came.
+
+        Raises as ``ask_all``, but only while nothing is known of any of them.
+        """
+        replies: list[Reply] = []
+        while batch := documents[len(replies) : len(replies) + self._batch]:
+            try:
+                replies += await self.ask_all(batch)
+            except LostReplyError:
+                break
+            except BridgeError as error:
+                if isinstance(error, LmsMisconfiguredError) and error.finding == TOO_LARGE and len(batch) > 1:
+                    self._batch = len(batch) // 2
+                    continue
+                if not replies:
+                    raise
+                if isinstance(error, LmsUnavailableError) and error.retry_after_seconds is not None:
+                    self._deferred = error, monotonic() + error.retry_after_seconds
+                break
+        return replies + [LOST] * (len(documents) - len(replies))
+
+    async def ask_all(self, documents: Sequence[Document]) -> list[Reply]:
+        """Return the replies to documents that go in one request; a token that is refused is renewed once.
+
+        Raises LmsBusyError over the rate limit, LmsUnavailableError when nothing was done, LostReplyError when that
+        is not known, LmsMisconfiguredError when the client, its service account or the request is refused.
+        """
+        self._raise_deferred()
+        fresh = not self._token
+        for is_repeat in (False, True):
+            if not self._token:
+                self._token = await self._new_token()
+            headers = {"Authorization": f"Bearer {self._token}"}
+            response = await self._send(API_PATH, json=list(documents), headers=headers)
+            if response.status_code == HTTPStatus.UNAUTHORIZED:
+                self._token = ""
+                if not is_repeat:
+                    continue
+            replies = self._read_replies(response, documents)
+            if not any(reply.code == TOKEN for reply in replies):
+                return replies
+            self._token = ""  # nothing was done: it is looked at before the documents are
+            if fresh:
+                break
+        raise LmsMisconfiguredError(
+            "the LMS refuses tokens it has just given; is the API client enabled there?", "client-refused"
+        )
+
+    def _raise_deferred(self) -> None:
+        """Raise it once; from then on the caller keeps the pause, and an operator can end it."""
+        deferred, self._deferred = self._deferred, None
+        if deferred is not None and (seconds := deferred[1] - monotonic()) > 0:
+            raise type(deferred[0])(deferred[0].sentence, retry_after_seconds=seconds)
+
+    def _read_replies(self, response: httpx2.Response, documents: Sequence[Document]) -> list[Reply]:
+        _require_success(response)
+        try:
+            body = response.json()
+        except ValueError:
+            raise LostReplyError("what the LMS answered cannot be read") from None
+        if isinstance(body, dict):  # the request as a whole is refused
+            return [self._refused(read_reply(body))]
+        if not isinstance(body, list) or len(body) != len(documents):
+            raise LostReplyError("the LMS answered another number of documents than it was sent")
+        try:
+            return [read_reply(one) for one in body]
+        except LmsUnavailableError as error:
+            raise LostReplyError(error.sentence) from None
+
+    def _refused(self, reply: Reply) -> Reply:
+        if reply.code == "service-account":
+            raise LmsMisconfiguredError(
+                "the service account of the API client is suspended or deleted in the LMS", "service-account-locked"
+            )
+        if reply.code in (TOKEN, UNTOLD):  # an error level of "none" hides that a token ran out
+            return Reply(None, TOKEN)
+        raise LmsMisconfiguredError("the LMS refuses what its API is asked; is it Totara 17 or later?", "api-differs")
+
+    async def _new_token(self) -> str:
+        form = {
+            "grant_type": "client_credentials",
+            "client_id": self._client_id,
+            "client_secret": self._secret(),
+        }
+        response = await self._send(TOKEN_PATH, data=form)
+        if response.status_code in (HTTPStatus.BAD_REQUEST, HTTPStatus.UNAUTHORIZED):  # as OAuth 2 refuses a client
+            raise LmsMisconfiguredError(f"{_NO_TOKEN} (HTTP {response.status_code})", "client-refused")
+        _require_success(response)
+        try:
+            body = response.json()  # whatever the content type says
+        except ValueError:
+            raise LmsUnavailableError("what the LMS's token page answered cannot be read") from None
+        token = body.get("access_token") if isinstance(body, dict) else None
+        if isinstance(token, str) and token:
+            return token
+        raise LmsMisconfiguredError(_NO_TOKEN, "client-refused")
+
+    async def _send(self, path: str, **options: Any) -> httpx2.Response:  # noqa: ANN401
+        try:
+            return await self._client.post(path, **options)
+        except _NEVER_SENT as error:
+            raise create_connection_error("the LMS cannot be reached", error) from None
+        except httpx2.HTTPError as error:
+            raise LostReplyError(f"the LMS did not answer ({describe_failure(error)})") from None
+
+
+def _require_success(response: httpx2.Response) -> None:
+    raise_for_refusal(response)
+    status = response.status_code
+    if response.is_redirect:
+        finding = describe_redirect(response)
+        raise LmsMisconfiguredError(finding.sentence, finding.code)
+    if status in _UNDECIDED:
+        raise LostReplyError(f"the LMS answered HTTP {status}")
+    if response.is_client_error and status != HTTPStatus.REQUEST_TIMEOUT:
+        message = f"the LMS answered HTTP {status}; check 'lms.url', and that its external API is switched on"
+        raise LmsMisconfiguredError(message, "api-differs")
+    if not response.is_success:
+        raise LmsUnavailableError(f"the LMS answered HTTP {status}")

@@ -1,0 +1,149 @@
+"""Driver ``totara-completion-upload``: completions and evidence as files for Totara's upload of completion records.
+
+The upload is a form: somebody, or a script of the site's, takes a file from the folder and submits it with the import
+action "certify if more recent", evidence files with "create evidence". Nothing answers, so what is written is
+"accepted"; the certification report tells later what became of it. As many files appear as there is work for; two dates
+of one person and certification never lie there at once, as the second counts from what the first has left.
+"""
+
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Final
+
+from shared.clock import Clock
+from shared.config.lms import CompletionUploadSettings
+from shared.lms.products.totara.completion_upload.rows import (
+    UploadRow,
+    choose,
+    completion_row,
+    digest_of,
+    evidence_row,
+    written,
+)
+from shared.lms.products.totara.completion_upload.state import Memory, Placed
+from shared.lms.products.totara.drop_folder import FileSlot
+from shared.lms.writer_port import Account, Answer, Certification, Evidence, Finding
+
+Held = Callable[[str], Awaitable[Account | None]]
+"""Returns the account with an idnumber as the LMS last accepted it, or None: the upload knows user names only."""
+
+COMPLETIONS: Final = "completions"
+EVIDENCE: Final = "evidence"
+
+PATTERN: Final = "esrbridge-*.csv"
+"""Names of our files, of every kind and trust."""
+
+LATER_FILE: Final = "later-file"
+"""Of what has to wait: another date of the pair lies in the folder, or the file is full."""
+
+ACCEPTED: Final = Answer("accepted")
+
+
+class CompletionUpload:
+    """Files for one site's upload form."""
+
+    def __init__(
+        self,
+        settings: CompletionUploadSettings,
+        vpd: str,
+        slot: FileSlot,
+        clock: Clock,
+        held: Held,
+        *,
+        memory: Memory | None = None,
+    ) -> None:
+        self._settings = settings
+        self._vpd = vpd
+        self._slot = slot
+        self._clock = clock
+        self._held = held
+        self._memory = memory or Memory()
+
+    async def check(self) -> list[Finding]:
+        """Look whether the folder can be reached; what is chosen on the form cannot be seen from here."""
+        await self._slot.waiting(PATTERN)
+        return []
+
+    async def close(self) -> None:
+        """Nothing to let go of."""
+
+    async def record_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
+        """Write completions to a file, one of each person and certification; others are unknown and wait."""
+        names = await self._usernames([one.idnumber for one in certifications])
+        today = self._clock.today()
+        rows = [
+            completion_row(one, names[one.idnumber], today, self._settings)
+            if one.idnumber in names
+            else "account-not-known"
+            for one in certifications
+        ]
+        return await self._send(COMPLETIONS, rows)
+
+    async def add_evidence(self, evidence: Sequence[Evidence]) -> list[Answer]:
+        """Write evidence to a file of its own; what was sent once is not sent again."""
+        names = await self._usernames([one.idnumber for one in evidence])
+        today = self._clock.today()
+        rows = [
+            evidence_row(one, names[one.idnumber], today, self._settings)
+            if one.idnumber in names
+            else "account-not-known"
+            for one in evidence
+        ]
+        return await self._send(EVIDENCE, rows)
+
+    async def _usernames(self, idnumbers: Sequence[str]) -> dict[str, str]:
+        found = {idnumber: await self._held(idnumber) for idnumber in dict.fromkeys(idnumbers)}
+        return {idnumber: account.username for idnumber, account in found.items() if account is not None}
+
+    async def _send(self, kind: str, rows: Sequence[UploadRow | str]) -> list[Answer]:
+        sound = [row for row in rows if isinstance(row, UploadRow)]
+        done: set[str] = set()
+        if sound:
+            await self._look()
+            lying = self._memory.files
+            done = {digest for file in lying for digest in file.rows}
+            if kind == EVIDENCE:
+                done |= {row.digest for row in sound if self._memory.was_sent(row.digest)}
+            taken = {group for file in lying for group in file.groups}
+            chosen = choose(
+                (row for row in sound if row.digest not in done and digest_of(row.group) not in taken),
+                self._settings.rows,
+            )
+            if chosen:
+                await self._place(kind, chosen)
+            done |= {row.digest for row in chosen}
+        return [_answer(row, done) for row in rows]
+
+    async def _look(self) -> None:
+        """Forget the rows of files that are gone: they may be sent anew. Evidence is not, as that is remembered.
+
+        A file that was written down, and then the process died, has yet to appear.
+        """
+        memory = self._memory
+        await memory.keep()  # before anything appears
+        lying = await self._slot.waiting(PATTERN) if memory.files else ()
+        for file in memory.files:
+            if not (file.name in lying or await self._slot.reveal(file.name)):
+                memory.drop_file(file)
+            elif f"-{EVIDENCE}-" in file.name:
+                memory.note_evidence(file.rows)  # earlier releases did so only once they had placed it
+        await memory.keep()
+
+    async def _place(self, kind: str, rows: Sequence[UploadRow]) -> None:
+        """Put a file into the folder: hidden, until it is written down what is in it.
+
+        So whenever the process dies, the rows have either left and are known to have, or nobody has seen them.
+        """
+        memory, now = self._memory, self._clock.now()
+        name = f"esrbridge-{kind}-{self._vpd}-{now:%Y%m%d-%H%M%S}-{memory.next_number():06d}.csv"
+        await self._slot.stage(name, written(rows, self._settings))
+        memory.note_file(Placed(name, [row.digest for row in rows], [digest_of(row.group) for row in rows]))
+        if kind == EVIDENCE:
+            memory.note_evidence(row.digest for row in rows)
+        await memory.keep()
+        await self._slot.reveal(name)
+
+
+def _answer(row: UploadRow | str, done: set[str]) -> Answer:
+    if isinstance(row, str):
+        return Answer("rejected", row)
+    return ACCEPTED if row.digest in done else Answer("unknown", LATER_FILE)

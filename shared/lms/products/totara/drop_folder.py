@@ -1,0 +1,255 @@
+"""The folder HR Import takes its files from: one pending file of each kind, and never one over another.
+
+There is no lock on the other side. It takes a file once its checksum stands still, so a file has to appear whole; and
+one that is written over before it was taken is lost.
+"""
+
+import asyncio
+import os
+import tempfile
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager, suppress
+from fnmatch import fnmatch
+from pathlib import Path
+from typing import Protocol
+
+from shared.config_types.connections import Connection
+from shared.errors import (
+    BridgeError,
+    LmsBusyError,
+    LmsMisconfiguredError,
+    LmsUnavailableError,
+    TransientError,
+)
+from shared.files import create_private_file
+from shared.saved.names import is_passed_over
+from shared.transport.port import Remote, Session
+from shared.transport.remote import LaterRemote
+
+
+class FileSlot(Protocol):
+    """Where files are put for HR Import, and where its log report is found.
+
+    Raises LmsUnavailableError while the place cannot be reached, LmsMisconfiguredError when we are not let in.
+    """
+
+    async def pending(self, name: str) -> bool:
+        """Whether a file of this name still waits to be taken."""
+        ...
+
+    async def place(self, name: str, content: bytes) -> None:
+        """Put a file there, whole. Raises LmsBusyError while one waits."""
+        ...
+
+    async def stage(self, name: str, content: bytes) -> None:
+        """Put a file there whole, but hidden, for ``reveal``."""
+        ...
+
+    async def reveal(self, name: str) -> bool:
+        """Let a staged file appear, whose name no other file ever had; return False where none is staged."""
+        ...
+
+    async def report(self, pattern: str) -> bytes | None:
+        """Return the newest report whose name is like ``pattern`` (``*`` stands for anything), or None."""
+        ...
+
+    async def waiting(self, pattern: str) -> frozenset[str]:
+        """Return the names like ``pattern`` of files that still wait to be taken."""
+        ...
+
+
+class FolderSlot:
+    """Folders of this machine: ``ready`` for files, ``reports`` for the log report."""
+
+    def __init__(self, ready: Path, reports: Path) -> None:
+        self._ready = ready
+        self._reports = reports
+
+    async def pending(self, name: str) -> bool:
+        """Look for the file."""
+        return await asyncio.to_thread((self._ready / name).exists)
+
+    async def place(self, name: str, content: bytes) -> None:
+        """Write under a hidden name, then give it its own in one step, which fails where one is."""
+        await asyncio.to_thread(self._place, name, content)
+
+    async def stage(self, name: str, content: bytes) -> None:
+        """Write under a hidden name."""
+        await asyncio.to_thread(self._stage, name, content)
+
+    async def reveal(self, name: str) -> bool:
+        """Rename in one step: a process that dies leaves the file under one of its names, never both."""
+        return await asyncio.to_thread(self._reveal, name)
+
+    async def report(self, pattern: str) -> bytes | None:
+        """Read the newest."""
+        return await asyncio.to_thread(self._report, pattern)
+
+    async def waiting(self, pattern: str) -> frozenset[str]:
+        """Look for such files."""
+        return await asyncio.to_thread(self._waiting, pattern)
+
+    def _place(self, name: str, content: bytes) -> None:
+        self._stage(name, content)
+        part = self._part(name)
+        with self._writing():
+            try:
+                _link(part, self._ready / name)
+            except FileExistsError:
+                raise _busy(name) from None
+            finally:
+                part.unlink(missing_ok=True)
+
+    def _stage(self, name: str, content: bytes) -> None:
+        with self._writing():
+            self._ready.mkdir(parents=True, exist_ok=True)
+            with create_private_file(self._part(name)) as file:
+                file.write(content)
+                file.flush()
+                os.fsync(file.fileno())
+
+    def _reveal(self, name: str) -> bool:
+        with self._writing():
+            try:
+                self._part(name).rename(self._ready / name)
+            except FileNotFoundError:
+                return False
+        return True
+
+    def _part(self, name: str) -> Path:
+        return self._ready / _part(name)
+
+    @contextmanager
+    def _writing(self) -> Iterator[None]:
+        try:
+            yield
+        except OSError as error:
+            raise LmsUnavailableError(f"{self._ready} cannot be written to: {error.strerror}") from None
+
+    def _waiting(self, pattern: str) -> frozenset[str]:
+        try:
+            return frozenset(path.name for path in self._ready.iterdir() if fnmatch(path.name, pattern))
+        except OSError as error:
+            raise LmsUnavailableError(f"{self._ready} cannot be read: {error.strerror}") from None
+
+    def _report(self, pattern: str) -> bytes | None:
+        try:
+            found = [path for path in self._reports.glob("*") if _is_report(path.name, pattern) and path.is_file()]
+            newest = max(found, key=lambda path: (path.stat().st_mtime_ns, path.name), default=None)
+            return newest.read_bytes() if newest else None
+        except OSError as error:
+            raise LmsUnavailableError(f"{self._reports} cannot be read: {error.strerror}") from None
+
+
+class RemoteSlot:
+    """Folders of another side, as ``shared.transport`` reaches them."""
+
+    def __init__(self, remote: Remote, ready: str, reports: str) -> None:
+        self._remote = remote
+        self._ready = ready
+        self._reports = reports
+
+    async def pending(self, name: str) -> bool:
+        """Ask the other side."""
+        async with self._session() as session:
+            return await session.find(self._ready, name) is not None
+
+    async def place(self, name: str, content: bytes) -> None:
+        """Upload under a hidden name, measure, then rename."""
+        async with self._session() as session:
+            if await session.find(self._ready, name) is not None:
+                raise _busy(name)
+            await self._put(session, name, content)
+            if await session.find(self._ready, name) is not None:
+                raise _busy(name)
+            await session.rename(self._ready, _part(name), name)
+
+    async def stage(self, name: str, content: bytes) -> None:
+        """Upload under a hidden name, and measure."""
+        async with self._session() as session:
+            await self._put(session, name, content)
+
+    async def reveal(self, name: str) -> bool:
+        """Rename."""
+        async with self._session() as session:
+            if await session.find(self._ready, _part(name)) is None:
+                return False
+            await session.rename(self._ready, _part(name), name)
+            return True
+
+    async def report(self, pattern: str) -> bytes | None:
+        """Fetch the newest."""
+        async with self._session() as session:
+            found = await session.entries(self._reports, lambda name: _is_report(name, pattern))
+            newest = max(found, key=lambda entry: (entry.mtime_ns, entry.name), default=None)
+            if newest is None:
+                return None
+            content = bytearray()
+            await session.fetch(self._reports, newest.name, content.extend)
+            if len(content) < newest.size:
+                raise LmsUnavailableError("the HR Import log did not come whole")
+            return bytes(content)
+
+    async def waiting(self, pattern: str) -> frozenset[str]:
+        """Ask the other side."""
+        async with self._session() as session:
+            found = await session.entries(self._ready, lambda name: fnmatch(name, pattern))
+            return frozenset(entry.name for entry in found)
+
+    async def _put(self, session: Session, name: str, content: bytes) -> None:
+        part = _part(name)
+        with tempfile.TemporaryDirectory() as folder:
+            path = Path(folder) / "file"
+            await asyncio.to_thread(path.write_bytes, content)
+            await session.put(self._ready, part, path)
+        arrived = await session.find(self._ready, part)
+        if arrived is None or arrived.size != len(content):
+            with suppress(BridgeError):  # the next attempt writes over it
+                await session.remove(self._ready, part)
+            raise LmsUnavailableError("a file did not arrive whole")
+
+    @asynccontextmanager
+    async def _session(self) -> AsyncIterator[Session]:
+        try:
+            async with self._remote.open() as session:
+                yield session
+        except (LmsUnavailableError, LmsMisconfiguredError):
+            raise
+        except TransientError as error:
+            raise LmsUnavailableError(error.sentence) from None
+        except BridgeError as error:
+            raise LmsMisconfiguredError(error.sentence) from None
+
+
+def make_slot(connection: Connection, ready: Path, reports: Path) -> FileSlot:
+    """Return where a trust's files go: its connection's folders, or without one those of this machine.
+
+    Raises ConfigurationError when a secret file of the connection cannot be used.
+    """
+    if connection.remote:
+        return RemoteSlot(LaterRemote(connection), connection.deliver_to, connection.collect_from)
+    return FolderSlot(ready, reports)
+
+
+def _part(name: str) -> str:
+    return f".{name}.part"
+
+
+def _is_report(name: str, pattern: str) -> bool:
+    return fnmatch(name, pattern) and not is_passed_over(name)
+
+
+def _link(part: Path, path: Path) -> None:
+    """Give a file its name in one step. Raises FileExistsError where another has it."""
+    try:
+        path.hardlink_to(part)
+    except FileExistsError:
+        raise
+    except OSError:  # a share that has no hard links
+        if path.exists():
+            raise FileExistsError from None
+        part.rename(path)
+
+
+def _busy(name: str) -> LmsBusyError:
+    return LmsBusyError(f"'{name}' still waits to be imported; another would overwrite it")

@@ -1,0 +1,72 @@
+"""Whether a Totara site lets its API client work, and would keep what is sent."""
+
+from typing import Final
+
+from shared.errors import LmsMisconfiguredError, LmsUnavailableError
+from shared.lms.products.totara.client import TotaraCall
+from shared.lms.products.totara.graphql.accounts import UPDATE
+from shared.lms.products.totara.graphql.index import QUERY, listed
+from shared.lms.products.totara.responses import NOT_FOUND, UNTOLD, lacks
+from shared.lms.writer_port import Finding
+
+STATUS: Final = "query { totara_webapi_status { status } }"
+
+#: Nobody has it: ids start at 1.
+NOBODY: Final = "2147483647"
+
+ERROR_LEVEL: Final = Finding(
+    "error-level",
+    "The error level of the API client must be 'normal': with 'none' a refusal cannot be told from an outage, and "
+    "'developer' sends the inside of the site along.",
+)
+USERS_HIDDEN: Final = Finding(
+    "users-hidden",
+    "The service account sees no users but itself, which looks like a site without accounts: give its role the "
+    "capability moodle/user:viewalldetails in the system context.",
+)
+FIELDS_MISSING: Final = Finding(
+    "fields-missing",
+    "The site leaves out fields of users that are asked for: is it Totara 17 or later, and may the service account "
+    "see hidden profile fields?",
+)
+EMAILS_HIDDEN: Final = Finding(
+    "emails-hidden",
+    "People are to be found by e-mail address, and the site hides addresses from the service account: put 'email' "
+    "among the site's 'showuseridentity' and give the role moodle/site:viewuseridentity, or install the ESR Bridge "
+    "plugin.",
+)
+
+
+async def look(call: TotaraCall, *, by_email: bool) -> list[Finding]:
+    """Return what stands in the way. ``by_email``: people are to be found by their addresses.
+
+    Raises LmsMisconfiguredError when we are not let in at all.
+    """
+    status = await call.ask({"query": STATUS})
+    if lacks(status.data or {}, {"totara_webapi_status": {"status": {}}}):
+        raise LmsMisconfiguredError("the LMS does not answer a status query; is it Totara 17 or later?", "api-differs")
+    findings = []
+    # A change of nobody, with nothing in it: it can only fail, and tells how failures are told.
+    probe = await call.ask({"query": UPDATE, "variables": {"target": {"id": NOBODY}, "input": {}}})
+    if probe.code == UNTOLD or probe.traced:
+        findings.append(ERROR_LEVEL)
+    elif probe.code != NOT_FOUND:
+        raise LmsUnavailableError(f"the LMS answered a probe in an unexpected way ({probe.code or 'no error'})")
+    return findings + await _users(call, by_email=by_email)
+
+
+async def _users(call: TotaraCall, *, by_email: bool) -> list[Finding]:
+    """A missing right gives no error: the list is then empty, or holds the service account alone."""
+    query = {"pagination": {"limit": 2, "cursor": ""}, "sort": [{"column": "id", "direction": "ASC"}]}
+    reply = await call.ask({"query": QUERY, "variables": {"query": query}})
+    if reply.data is not None:
+        try:
+            page = listed(reply.data, reply.code)
+        except LmsMisconfiguredError:
+            return [FIELDS_MISSING]
+        if len(page["items"]) < 2 or page["total"] < 2:
+            return [USERS_HIDDEN]
+        hidden = all(user["email"] is None for user in page["items"])
+        return [EMAILS_HIDDEN] if by_email and hidden else []
+    listed(reply.data, reply.code)
+    return []

@@ -1,0 +1,188 @@
+"""What ESR Bridge's plugin for Totara can be asked (``lms-plugins/totara``).
+
+It is reached over the site's external GraphQL API (Totara 17 and later), or over REST web services where there is none.
+"""
+
+import json
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any, Final, Literal, Protocol
+
+import httpx2
+
+from shared.config.lms import LmsSettings
+from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
+from shared.lms.products.totara.client import LostReplyError, TotaraCall
+from shared.lms.products.totara.responses import fields, lacks
+from shared.lms.web_services.client import MoodleCall
+
+PROTOCOL: Final = 1
+"""The oldest version of the plugin's questions and answers that this bridge can work with."""
+
+MOST_ROWS: Final = 500
+"""Rows in one call."""
+
+NAME: Final = "local_esrbridge"
+Answer = Mapping[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
+class Operation:
+    """A question of the plugin: the name of its input's type, empty where it has none, and what is asked for."""
+
+    kind: Literal["query", "mutation"]
+    given: str
+    wanted: Mapping[str, Any]
+
+
+def _fields(*names: str) -> Mapping[str, Any]:
+    return {name: {} for name in names}
+
+
+_OUTCOMES: Final = {"outcomes": _fields("outcome", "code", "expires_on")}
+
+OPERATIONS: Final[Mapping[str, Operation]] = {
+    "site": Operation("query", "", _fields("protocol", "plugin", "totara", "time_zone", "lacks")),
+    "certifications": Operation(
+        "query",
+        "",
+        {"items": _fields(
+            "idnumber", "name", "renewal", "active_period", "minimum_active_period", "window_period"
+        )},
+    ),
+    "accounts": Operation(
+        "query",
+        "accounts_input",
+        {"items": {
+            **_fields("id", "idnumber", "username", "email", "firstname", "lastname", "middlename"),
+            **_fields("auth", "suspended", "hr_import"),
+            "fields": _fields("shortname", "data", "data_type"),
+        }},
+    ),
+    "standings": Operation(
+        "query",
+        "standings_input",
+        {
+            "items": _fields(
+                "sequence", "user", "certification", "status", "completed_at", "expires_on", "window_opens_on"
+            ),
+            **_fields("cursor", "more", "restarted"),
+        },
+    ),
+    "record_completions": Operation("mutation", "completions_input", _OUTCOMES),
+    "withdraw_completions": Operation("mutation", "completions_input", _OUTCOMES),
+    "add_evidence": Operation("mutation", "evidence_input", _OUTCOMES),
+    "withdraw_evidence": Operation("mutation", "evidence_input", _OUTCOMES),
+}  # fmt: skip
+
+
+class Plugin(Protocol):
+    """The plugin of one site."""
+
+    async def ask(self, operation: str, given: Mapping[str, Any] | None = None) -> Answer:
+        """Have an operation carried out and return its answer.
+
+        Raises LmsBusyError when it is to be asked later, LmsUnavailableError when nothing was done, LostReplyError when
+        that is not known, and LmsMisconfiguredError when the plugin is not there or may not work.
+        """
+        ...
+
+    async def close(self) -> None:
+        """Let go of connections."""
+        ...
+
+
+def plugin_of(settings: LmsSettings, secret: Callable[[], str], transport: httpx2.AsyncBaseTransport | None) -> Plugin:
+    """Return the plugin of a site by the way its settings name. ``secret``: the API client's, or the token."""
+    if settings.graphql.client_id:
+        return PluginByGraphql(TotaraCall(settings, secret, transport))
+    timeout, variables = settings.timeout_seconds, settings.moodle.variables
+    return PluginByRest(MoodleCall(settings.url, secret, timeout=timeout, variables=variables, transport=transport))
+
+
+class PluginByGraphql:
+    """Asks over the external GraphQL API."""
+
+    def __init__(self, call: TotaraCall) -> None:
+        self._call = call
+
+    async def close(self) -> None:
+        """Let go of connections."""
+        await self._call.close()
+
+    async def ask(self, operation: str, given: Mapping[str, Any] | None = None) -> Answer:
+        """Have an operation carried out."""
+        reply = await self._call.ask(_document(operation, given or {}))
+        if reply.data is not None:
+            return _whole(operation, reply.data.get(f"{NAME}_{operation}"))
+        if reply.code == "busy":
+            raise LmsBusyError("the plugin is at work for somebody else")
+        if reply.code == "right-missing":
+            raise _refused()
+        if reply.code == "schema-differs":
+            raise _missing()
+        raise LostReplyError(f"the plugin failed ({reply.code})")
+
+
+class PluginByRest:
+    """Asks over REST web services."""
+
+    def __init__(self, call: MoodleCall) -> None:
+        self._call = call
+
+    async def close(self) -> None:
+        """Let go of connections."""
+        await self._call.close()
+
+    async def ask(self, operation: str, given: Mapping[str, Any] | None = None) -> Answer:
+        """Have an operation carried out."""
+        said = [("operation", operation), ("input", json.dumps(dict(given or {})))]
+        reply = await self._call.exchange(f"{NAME}_ask", said)
+        if reply.verdict == "done":
+            try:
+                return _whole(operation, json.loads(reply.value))
+            except (TypeError, ValueError):
+                raise LostReplyError("what the plugin answered cannot be read") from None
+        if reply.finding is not None and reply.finding.code == "function-unknown":
+            raise _missing()
+        if reply.finding is not None and reply.verdict == "barred":
+            raise LmsMisconfiguredError(reply.finding.sentence, reply.finding.code)
+        if reply.verdict == "odd":
+            raise LmsBusyError("the plugin could not work just now")
+        raise LostReplyError(f"the plugin's answer did not arrive ({reply.verdict})")
+
+
+def _document(operation: str, given: Mapping[str, Any]) -> Mapping[str, Any]:
+    asked = OPERATIONS[operation]
+    name, wanted = f"{NAME}_{operation}", fields(asked.wanted)
+    if not asked.given:
+        return {"query": f"{asked.kind} {{ {name} {{ {wanted} }} }}"}
+    head = f"{asked.kind}($input: {NAME}_{asked.given}!)"
+    return {"query": f"{head} {{ {name}(input: $input) {{ {wanted} }} }}", "variables": {"input": dict(given)}}
+
+
+def _whole(operation: str, answer: object) -> Answer:
+    """Return an answer that has everything asked for. Totara leaves out what it does not know, without an error."""
+    if answer is None:
+        raise _missing()
+    if not isinstance(answer, dict):
+        raise LmsUnavailableError("what answered is not the plugin")
+    if lacks(answer, OPERATIONS[operation].wanted):
+        raise LmsMisconfiguredError(
+            "The ESR Bridge plugin in Totara is older than this bridge needs: install the one of this release.",
+            "plugin-old",
+        )
+    return answer
+
+
+def _missing() -> LmsMisconfiguredError:
+    return LmsMisconfiguredError(
+        "Totara does not have the ESR Bridge plugin: install it (docs/lms-totara.md).", "plugin-missing"
+    )
+
+
+def _refused() -> LmsMisconfiguredError:
+    return LmsMisconfiguredError(
+        "The service account's role lacks the capability local/esrbridge:exchange in the system context.",
+        "right-missing",
+    )

@@ -1,1 +1,0 @@
-"""How a Totara site is spoken to."""

@@ -1,0 +1,37 @@
+"""Where drivers keep their notebooks in tests: as JSON, like the database does."""
+
+import json
+from dataclasses import replace
+from typing import Any
+
+from shared.lms.driver_state import Entries
+from shared.lms.writer_port import Account
+
+
+class Shelf:
+    def __init__(self) -> None:
+        self.entries: dict[str, str] = {}
+
+    async def load(self) -> dict[str, Any]:
+        return {key: json.loads(value) for key, value in self.entries.items()}
+
+    async def save(self, changed: Entries) -> None:
+        for key, value in changed.items():
+            if value is None:
+                self.entries.pop(key, None)
+            else:
+                self.entries[key] = json.dumps(value)
+
+
+class Records:
+    """What the bridge holds for the drivers of a trust: the same account of everybody, and a shelf for each driver."""
+
+    def __init__(self, account: Account) -> None:
+        self._account = account
+        self.shelves: dict[str, Shelf] = {}
+
+    async def held(self, idnumber: str) -> Account | None:
+        return replace(self._account, idnumber=idnumber)
+
+    def notebook(self, driver: str) -> Shelf:
+        return self.shelves.setdefault(driver, Shelf())

@@ -1,0 +1,98 @@
+"""Learning in a Moodle that has our plugin: the same as without it, in two calls for all."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from dataclasses import replace
+
+import pytest
+
+from sandbox.moodle import plugin
+from sandbox.moodle.access import FUNCTIONS, PLUGIN
+from sandbox.moodle.site import SandboxMoodle
+from shared.errors import LmsMisconfiguredError
+from shared.lms.writer_port import Answer, Certification
+from tests.unit.shared.lms.products.moodle import test_ratings
+from tests.unit.shared.lms.products.moodle.test_ratings import (
+    APPLIED,
+    FIRE,
+    GRADE,
+    LOST,
+    Desk,
+    site,
+    test_a_certification_becomes_a_rating_whose_note_tells_the_dates,
+    test_a_competency_is_found_in_its_framework_letter_by_letter,
+    test_a_corrected_expiry_is_told_once,
+    test_a_newer_completion_is_told_and_an_older_one_is_not,
+    test_accounts_that_moodle_would_rate_all_the_same_are_guarded,
+    test_evidence_has_no_place_unless_one_is_set,
+    test_what_people_note_themselves_is_passed_over,
+)
+
+__all__ = [
+    "site",
+    "test_a_certification_becomes_a_rating_whose_note_tells_the_dates",
+    "test_a_competency_is_found_in_its_framework_letter_by_letter",
+    "test_a_corrected_expiry_is_told_once",
+    "test_a_newer_completion_is_told_and_an_older_one_is_not",
+    "test_accounts_that_moodle_would_rate_all_the_same_are_guarded",
+    "test_evidence_has_no_place_unless_one_is_set",
+    "test_what_people_note_themselves_is_passed_over",
+]
+
+
+@pytest.fixture
+async def desk(site: SandboxMoodle) -> AsyncIterator[Desk]:
+    site.offer(*FUNCTIONS, PLUGIN)
+    async for made in test_ratings.desk.__wrapped__(site):
+        yield made
+
+
+async def test_two_calls_do_for_hundreds_of_ratings(desk: Desk) -> None:
+    people = [
+        desk.site.add_account(
+            username=f"p{one}", firstname="A", lastname="B", email=f"p{one}@x.example", idnumber=f"999-{one}"
+        )
+        for one in range(100, 300)
+    ]
+    wanted = [Certification(f"999-{one}", "FIRE", "2026-03-02", "") for one in range(100, 300)]
+    desk.site.calls.clear()
+    assert await desk.record(*wanted) == [APPLIED] * 200
+    assert {desk.site.competencies.rating(one, desk.fire) for one in people} == {2}
+    names = [name for name, _ in desk.site.calls]
+    assert (names.count(PLUGIN), names.count(GRADE), len(names)) == (2, 0, 3)
+
+
+async def test_two_dates_of_one_certification_in_a_batch_count_one_after_the_other(desk: Desk) -> None:
+    newer = replace(FIRE, completed_on="2027-02-01", expires_on="2028-02-01")
+    assert await desk.record(FIRE, newer, FIRE) == [APPLIED] * 3
+    assert [note["completed"] for note in desk.notes] == ["2026-03-02", "2027-02-01"]
+
+
+async def test_ratings_whose_reply_was_lost_wait_and_are_not_made_twice(desk: Desk) -> None:
+    await desk.record(replace(FIRE, completed_on="2025-03-02"))
+    desk.site.faults.lose_replies = 1
+    assert await desk.record(FIRE) == [LOST]
+    assert await desk.record(FIRE) == [Answer("unknown", "not-tried")]
+    desk.clock.now += desk.driver.settling + 1
+    assert await desk.record(FIRE) == [APPLIED]
+    assert [note["completed"] for note in desk.notes] == ["2025-03-02", "2026-03-02"]
+
+
+async def test_several_batches_at_once_rate_nobody_twice(desk: Desk) -> None:
+    assert await asyncio.gather(*(desk.record(FIRE) for _ in range(4))) == [[APPLIED]] * 4
+    assert len(desk.notes) == 1
+
+
+async def test_a_plugin_of_another_release_is_a_finding(desk: Desk, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(plugin._OPERATIONS, "ratings", lambda *_: [])
+    with pytest.raises(LmsMisconfiguredError) as caught:
+        await desk.record(FIRE)
+    assert caught.value.finding == "plugin-old"
+
+
+async def test_accounts_that_are_not_there_are_told_in_one_call(desk: Desk) -> None:
+    gone = [f"999-{one}" for one in range(5000, 5300)]
+    desk.site.calls.clear()
+    assert await desk.driver.absent(["999-1", *gone]) == gone
+    assert [name for name, _ in desk.site.calls][-1:] == [PLUGIN]
+    assert len(desk.site.calls) <= 2

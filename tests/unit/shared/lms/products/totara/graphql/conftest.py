@@ -1,0 +1,66 @@
+"""The driver ``totara-graphql`` before the sandbox's Totara."""
+
+import json
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import httpx2
+import pytest
+
+from sandbox.totara.http import API, create_app
+from sandbox.totara.site import SandboxTotara
+from shared.lms.products.totara.graphql.writer import TotaraGraphql
+from shared.lms.writer_port import Account, Answer
+from tests.unit.shared.lms.conformance.rig_totara import GRAPHQL, new_site
+
+ZOE = Account("999-1", "zoe", "Zoë", "O'Placeholder", "zoe@trust.example", "PERM", middle_names="Ann")
+
+
+TOM = Account("999-2", "tom", "Tom", "Test", "tom@trust.example", "TEMP")
+
+
+APPLIED = Answer("applied")
+
+
+def rejected(code: str) -> Answer:
+    return Answer("rejected", code)
+
+
+class Wire(httpx2.AsyncBaseTransport):
+    """Counts what goes over it, and can break what comes back."""
+
+    def __init__(self, site: SandboxTotara) -> None:
+        self.inner = httpx2.ASGITransport(create_app(site))
+        self.bodies: list[Any] = []
+        self.breaks: Callable[[httpx2.Request], None] = lambda _: None
+
+    async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
+        if request.url.path == API:
+            self.bodies.append(json.loads(request.content))
+        response = await self.inner.handle_async_request(request)
+        await response.aread()
+        self.breaks(request)
+        return response
+
+    @property
+    def documents(self) -> list[str]:
+        return [one["query"] for body in self.bodies for one in body]
+
+    def mutations(self, name: str) -> int:
+        return len([text for text in self.documents if name in text])
+
+
+@pytest.fixture
+def site(tmp_path: Path) -> SandboxTotara:
+    return new_site(tmp_path)
+
+
+@pytest.fixture
+def wire(site: SandboxTotara) -> Wire:
+    return Wire(site)
+
+
+@pytest.fixture
+def driver(site: SandboxTotara, wire: Wire) -> TotaraGraphql:
+    return TotaraGraphql(GRAPHQL, lambda: site.settings.client_secret, transport=wire)

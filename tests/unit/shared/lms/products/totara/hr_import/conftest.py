@@ -1,0 +1,74 @@
+"""The driver ``totara-hr-import`` before the sandbox's HR Import."""
+
+import csv
+from pathlib import Path
+
+import pytest
+
+from shared.config.lms import HrImportSettings, LmsSettings
+from shared.lms.products.totara.hr_import.writer import HrImport
+from shared.lms.writer_port import Account, Answer, HierarchyItem, JobAssignment, News
+from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite
+
+ZOE = Account("999-1", "zoe", "Zoë", "O'Placeholder", "zoe@trust.example", "PERM")
+
+
+TOM = Account("999-2", "tom", "Tom", 'Quote"d, Name', "tom@trust.example", "TEMP")
+
+
+ACCEPTED = Answer("accepted")
+
+
+APPLIED = Answer("applied")
+
+
+NURSE = JobAssignment("J1", "999-1", "Nurse", "2026-06-01", "2027-05-31", "O1", "P1", "999-2", "J2")
+
+
+BOSS = JobAssignment("J2", "999-2", "Matron", "2026-06-01")
+
+
+def rejected(code: str) -> Answer:
+    return Answer("rejected", code)
+
+
+def settings(**values: object) -> LmsSettings:
+    return IMPORT.model_copy(
+        update={"hr_import": HrImportSettings(**(IMPORT.hr_import.model_dump(exclude={"connection"}) | values))}
+    )
+
+
+@pytest.fixture
+def place(tmp_path: Path) -> ImportSite:
+    return ImportSite(tmp_path)
+
+
+@pytest.fixture
+async def driver(place: ImportSite) -> HrImport:
+    return await place.start()
+
+
+async def told(driver: HrImport) -> dict[str, Answer]:
+    return {one.key: one.answer for one in await heard(driver)}
+
+
+async def heard(driver: HrImport) -> list[News]:
+    """What is new, and written down."""
+    told = await driver.news()
+    await driver.noted()
+    return told
+
+
+def rows(place: ImportSite, element: str) -> list[dict[str, str]]:
+    with (place.ready / f"{element}.csv").open(encoding="utf-8", newline="") as file:
+        return list(csv.DictReader(file))
+
+
+def stored(place: ImportSite, idnumber: str) -> dict[str, object]:
+    found = place.site.user(idnumber)
+    assert found is not None
+    return found
+
+
+def ward(idnumber: str, parent: str = "") -> HierarchyItem:
+    return HierarchyItem("organisation", idnumber, f"Ward {idnumber}", parent)

@@ -1,0 +1,156 @@
+"""The folder HR Import takes its files from: one pending file, never one over another."""
+
+import json
+from contextlib import AbstractAsyncContextManager
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from shared.config_types.connections import Connection
+from shared.errors import (
+    LmsBusyError,
+    LmsMisconfiguredError,
+    LmsUnavailableError,
+    TransportRefusedError,
+    TransportUnavailableError,
+)
+from shared.lms.products.totara.drop_folder import FileSlot, FolderSlot, RemoteSlot, make_slot
+from shared.lms.products.totara.hr_import.state import Memory
+from shared.lms.products.totara.hr_import.writer import HrImport
+from shared.transport.folder import FolderRemote
+from shared.transport.port import Session
+from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite
+from tests.unit.shared.lms.products.totara.hr_import.conftest import ACCEPTED, APPLIED, TOM, ZOE, rejected, told
+
+
+async def test_a_file_pending_in_the_slot_is_never_overwritten(place: ImportSite, driver: HrImport) -> None:
+    await driver.ensure_account([ZOE])
+    before = (place.ready / "user.csv").read_bytes()
+    with pytest.raises(LmsBusyError, match=r"user\.csv"):
+        await driver.suspend(["999-1"])
+    assert (place.ready / "user.csv").read_bytes() == before
+    place.run()
+    assert await driver.suspend(["999-1"]) == [ACCEPTED]
+
+
+async def test_a_file_that_comes_between_the_look_and_the_writing_is_not_overwritten(place: ImportSite) -> None:
+    place.ready.joinpath("user.csv").write_text("somebody's")
+    with pytest.raises(LmsBusyError):
+        await place.slot.place("user.csv", b"ours")
+    assert place.ready.joinpath("user.csv").read_text() == "somebody's"
+    assert [path.name for path in place.ready.iterdir()] == ["user.csv"]
+
+
+async def test_a_batch_that_waits_is_forgotten_and_its_news_are_not_another_files(
+    place: ImportSite, driver: HrImport
+) -> None:
+    await driver.ensure_account([ZOE])
+    with pytest.raises(LmsBusyError):
+        await driver.ensure_account([TOM])
+    place.run()
+    assert await told(driver) == {"999-1": APPLIED}
+
+
+async def test_a_file_that_could_not_be_written_is_forgotten_and_its_news_are_not_another_files(
+    place: ImportSite, tmp_path: Path
+) -> None:
+    class Full(FolderSlot):
+        full = True
+
+        async def place(self, name: str, content: bytes) -> None:
+            if self.full:
+                raise LmsUnavailableError("the disk is full")
+            await super().place(name, content)
+
+    slot = Full(place.ready, place.reports)
+    driver = HrImport(IMPORT, slot, place.clock, memory=await Memory.recall(place.shelf, Path("none")))
+    with pytest.raises(LmsUnavailableError):
+        await driver.suspend(["999-1"])
+    assert json.loads(place.shelf.entries["sent/user"]) == []
+    slot.full = False
+    await driver.ensure_account([replace(TOM, auth="nosuch")])
+    place.run()
+    assert await told(driver) == {"999-2": rejected("auth-unknown")}
+
+
+async def test_of_two_remembered_files_the_log_tells_which_was_imported(place: ImportSite, driver: HrImport) -> None:
+    await driver.ensure_account([ZOE])
+    (place.ready / "user.csv").unlink()  # somebody removed it
+    await driver.ensure_account([TOM])
+    place.run()
+    assert await told(driver) == {"999-2": APPLIED}
+
+
+async def test_nothing_to_say_writes_no_file(place: ImportSite, driver: HrImport) -> None:
+    assert await driver.ensure_account([]) == []
+    assert await driver.suspend([]) == []
+    assert await driver.put_job_assignment([]) == []
+    assert await driver.put_hierarchy([]) == []
+    assert await driver.ensure_account([replace(ZOE, email="")]) == [rejected("email-invalid")]
+    assert list(place.ready.iterdir()) == []
+
+
+async def test_a_folder_that_is_away_is_waited_for(place: ImportSite, driver: HrImport) -> None:
+    place.slot.away = True
+    for call in (driver.check, driver.news, lambda: driver.ensure_account([ZOE])):
+        with pytest.raises(LmsUnavailableError):
+            await call()
+    place.slot.away = False
+    assert await driver.ensure_account([ZOE]) == [ACCEPTED]
+
+
+def remote_slot(folder: Path) -> RemoteSlot:
+    return RemoteSlot(FolderRemote(Connection(path=folder)), "ready", "reports")
+
+
+@pytest.fixture(params=["folder", "remote"])
+def slot(request: pytest.FixtureRequest, tmp_path: Path) -> FileSlot:
+    for name in ("ready", "reports"):
+        (tmp_path / name).mkdir()
+    if request.param == "folder":
+        return FolderSlot(tmp_path / "ready", tmp_path / "reports")
+    return remote_slot(tmp_path)
+
+
+async def test_every_slot_takes_one_file_and_gives_the_newest_report(slot: FileSlot, tmp_path: Path) -> None:
+    assert not await slot.pending("user.csv")
+    await slot.place("user.csv", b"rows")
+    assert await slot.pending("user.csv")
+    with pytest.raises(LmsBusyError):
+        await slot.place("user.csv", b"others")
+    assert [(path.name, path.read_bytes()) for path in (tmp_path / "ready").iterdir()] == [("user.csv", b"rows")]
+    assert await slot.report("log*.csv") is None
+    for number in (1, 2):
+        (tmp_path / "reports" / f"log_{number}.csv").write_bytes(f"{number}".encode())
+        (tmp_path / "reports" / "other.csv").write_bytes(b"other")
+    assert await slot.report("log*.csv") == b"2"
+
+
+async def test_a_trusts_connection_decides_where_files_go(tmp_path: Path) -> None:
+    for name in ("there/ready", "there/reports"):
+        (tmp_path / name).mkdir(parents=True)
+    there = Connection(path=tmp_path / "there", deliver_to="ready", collect_from="reports")
+    for connection in (there, Connection()):
+        await make_slot(connection, tmp_path / "here", tmp_path / "from").place("user.csv", b"rows")
+    assert (tmp_path / "there" / "ready" / "user.csv").exists()
+    assert (tmp_path / "here" / "user.csv").exists()
+
+
+async def test_a_remote_that_is_away_or_closed_is_told_apart() -> None:
+    class Shut:
+        def __init__(self, error: Exception) -> None:
+            self.error = error
+
+        def open(self) -> AbstractAsyncContextManager[Session]:
+            raise self.error
+
+    with pytest.raises(LmsUnavailableError):
+        await RemoteSlot(Shut(TransportUnavailableError("away")), "r", "l").pending("user.csv")
+    with pytest.raises(LmsMisconfiguredError):
+        await RemoteSlot(Shut(TransportRefusedError("closed")), "r", "l").pending("user.csv")
+
+
+async def test_a_remote_folder_that_is_not_there_is_for_a_person(tmp_path: Path) -> None:
+    with pytest.raises(LmsMisconfiguredError):
+        await remote_slot(tmp_path).place("user.csv", b"rows")

@@ -1,0 +1,156 @@
+"""Job assignments and hierarchies as files for HR Import."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from shared.errors import (
+    LmsBusyError,
+)
+from shared.lms.products.totara.hr_import.writer import HrImport
+from shared.lms.writer_port import Answer, HierarchyItem
+from tests.unit.shared.lms.conformance.rig_totara import ImportSite, seen_jobs
+from tests.unit.shared.lms.products.totara.hr_import.conftest import (
+    ACCEPTED,
+    APPLIED,
+    BOSS,
+    NURSE,
+    TOM,
+    ZOE,
+    heard,
+    rejected,
+    rows,
+    settings,
+    told,
+    ward,
+)
+
+
+@pytest.fixture
+async def staffed(place: ImportSite, driver: HrImport) -> HrImport:
+    await driver.ensure_account([ZOE, TOM])
+    place.run()
+    await heard(driver)
+    return driver
+
+
+async def test_managers_stand_before_their_reports(place: ImportSite, staffed: HrImport) -> None:
+    assert await staffed.put_job_assignment([NURSE, BOSS]) == [ACCEPTED, ACCEPTED]
+    assert [row["idnumber"] for row in rows(place, "jobassignment")] == ["J2", "J1"]
+    place.run()
+    assert await told(staffed) == {"J2": APPLIED, "J1": APPLIED}
+    assert seen_jobs(place.site, "999-1") == [NURSE]
+
+
+async def test_a_circle_of_managers_is_broken_and_closed_by_the_next_file(place: ImportSite, staffed: HrImport) -> None:
+    boss = replace(BOSS, manager="999-1", manager_job="J1")
+    assert await staffed.put_job_assignment([NURSE, boss]) == [Answer("unknown", "manager-later"), ACCEPTED]
+    place.run()
+    assert await told(staffed) == {"J2": APPLIED}
+    assert await staffed.put_job_assignment([NURSE]) == [ACCEPTED]
+    place.run()
+    assert seen_jobs(place.site, "999-1") == [NURSE]
+    assert seen_jobs(place.site, "999-2") == [boss]
+
+
+@pytest.mark.parametrize("version", [12, 13, 17])
+async def test_the_column_of_a_managers_job_is_the_one_of_the_sites_version(
+    place: ImportSite, staffed: HrImport, version: int
+) -> None:
+    place.site.settings.version = version
+    driver = HrImport(settings(totara_version=version), place.slot, place.clock)
+    await driver.put_job_assignment([NURSE, BOSS])
+    place.run()
+    assert seen_jobs(place.site, "999-1") == [NURSE]
+
+
+async def test_one_persons_job_is_never_masked_by_anothers(place: ImportSite, staffed: HrImport) -> None:
+    same = replace(BOSS, idnumber="J9")
+    other = replace(same, account="999-1")
+    assert await staffed.put_job_assignment([same, other]) == [ACCEPTED, rejected("job-taken")]
+    place.run()
+    assert await staffed.put_job_assignment([other]) == [ACCEPTED]
+    place.run()
+    assert len(seen_jobs(place.site, "999-1")) == 1
+
+
+async def test_a_job_or_an_item_whose_name_the_encoding_lacks_is_refused(place: ImportSite) -> None:
+    driver = HrImport(settings(encoding="ISO-8859-1"), place.slot, place.clock)
+    assert await driver.put_job_assignment([replace(BOSS, full_name="Đ"), NURSE]) == [rejected("encoding"), ACCEPTED]
+    item = HierarchyItem("organisation", "O2", "Đ")
+    assert await driver.put_hierarchy([item]) == [rejected("encoding")]
+
+
+async def test_refusals_of_jobs_come_as_news(place: ImportSite, staffed: HrImport) -> None:
+    place.site.add_user(username="api", idnumber="999-9")
+    wanted = {
+        "organisation-unknown": replace(BOSS, idnumber="A", organisation="NO"),
+        "position-unknown": replace(BOSS, idnumber="B", position="NO"),
+        "manager-unknown": replace(BOSS, idnumber="C", manager="999-1", manager_job="NO"),
+        "unknown-account": replace(BOSS, idnumber="D", account="NOBODY"),
+    }
+    await staffed.put_job_assignment(list(wanted.values()))
+    place.run()
+    assert await told(staffed) == {job.idnumber: rejected(code) for code, job in wanted.items()}
+
+
+async def test_jobs_are_removed_and_those_not_there_are_done(place: ImportSite, staffed: HrImport) -> None:
+    await staffed.put_job_assignment([BOSS])
+    place.run()
+    await heard(staffed)
+    assert await staffed.remove_job_assignment([BOSS, NURSE]) == [ACCEPTED, ACCEPTED]
+    place.run()
+    assert await told(staffed) == {"J2": APPLIED, "J1": APPLIED}
+    assert seen_jobs(place.site, "999-2") == []
+
+
+async def test_hierarchies_go_parents_first_and_by_kind(place: ImportSite, driver: HrImport) -> None:
+    post = HierarchyItem("position", "P2", "Nurse")
+    assert await driver.put_hierarchy([ward("W2", "W1"), ward("W1"), post]) == [ACCEPTED] * 3
+    assert [row["idnumber"] for row in rows(place, "org")] == ["W1", "W2"]
+    place.run()
+    assert await told(driver) == {"W1": APPLIED, "W2": APPLIED, "P2": APPLIED}
+
+
+async def test_one_item_without_a_known_parent_does_not_spoil_the_file(place: ImportSite, driver: HrImport) -> None:
+    items = [ward("W1"), ward("W2", "NOPE"), ward("W3", "W2"), ward("W4", "W5"), ward("W5", "W4"), ward("W6", "W6")]
+    assert await driver.put_hierarchy(items) == [
+        ACCEPTED, rejected("parent-unknown"), rejected("parent-unknown"), rejected("parent-circle"),
+        rejected("parent-circle"), rejected("own-parent"),
+    ]  # fmt: skip
+    place.run()
+    assert await told(driver) == {"W1": APPLIED}
+
+
+async def test_a_parent_of_an_earlier_file_is_built_on_once_the_log_has_it(place: ImportSite, driver: HrImport) -> None:
+    await driver.put_hierarchy([ward("W1")])
+    place.site.run_hr_import(place.files)
+    assert await driver.put_hierarchy([ward("W2", "W1")]) == [Answer("unknown", "parent-later")]
+    place.site.write_log_report(place.reports / "hr-import-log_2.csv")
+    await heard(driver)
+    later = await place.start()
+    assert await later.put_hierarchy([ward("W2", "W1")]) == [ACCEPTED]
+
+
+async def test_a_file_the_import_refused_as_a_whole_is_refused_for_each_of_its_rows(
+    place: ImportSite, tmp_path: Path
+) -> None:
+    driver = HrImport(settings(organisation_framework="NOPE"), place.slot, place.clock)
+    await driver.put_hierarchy([ward("W1"), ward("W2")])
+    place.run()
+    assert await told(driver) == {"W1": rejected("hierarchy-aborted"), "W2": rejected("hierarchy-aborted")}
+    assert await driver.put_hierarchy([ward("W3", "W1")]) == [rejected("parent-unknown")]
+
+
+async def test_without_a_framework_nothing_is_sent(place: ImportSite) -> None:
+    driver = HrImport(settings(organisation_framework=""), place.slot, place.clock)
+    assert await driver.put_hierarchy([ward("W1")]) == [rejected("framework-missing")]
+    assert list(place.ready.iterdir()) == []
+
+
+async def test_while_one_hierarchy_file_waits_neither_is_written(place: ImportSite, driver: HrImport) -> None:
+    await driver.put_hierarchy([HierarchyItem("position", "P2", "Nurse")])
+    with pytest.raises(LmsBusyError):
+        await driver.put_hierarchy([ward("W1"), HierarchyItem("position", "P3", "Nurse")])
+    assert not (place.ready / "org.csv").exists()
