@@ -29,6 +29,7 @@ from services.outbound.lms import standing
 from services.outbound.lms.site import MakeSite, make_site
 from services.outbound.reconcile import JOB as RECONCILE
 from services.people import main as people
+from shared.backoff import compute_backoff
 from shared.clock import Clock
 from shared.config import BridgeConfig
 from shared.db.engine import Reader, make_engine
@@ -46,6 +47,8 @@ __all__ = ["STATE", "Bridge", "OnProgress", "archive_of", "as_role", "open_bridg
 LMS_ATTEMPTS: Final = 3
 LMS_PAUSE: Final = 0.3
 """Rounds in which an LMS may be away before a one-shot run leaves its work for the next run."""
+
+LMS_MAX_PAUSE_SECONDS: Final = 2.4
 
 OnProgress = Callable[[list[tuple[str, str, int, int]]], None]
 """Told (trust, file, records accounted for, records) for each file now and then."""
@@ -150,7 +153,7 @@ class Bridge:
                 total += done
                 if not done and job.name == RECONCILE and attempts < LMS_ATTEMPTS and _passes(job.waiting().values()):
                     attempts += 1
-                    await asyncio.sleep(LMS_PAUSE * 2**attempts)
+                    await asyncio.sleep(compute_backoff(attempts, LMS_PAUSE, LMS_MAX_PAUSE_SECONDS))
                 elif not done or job.name == "split":
                     break
         return total

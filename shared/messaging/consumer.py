@@ -1,7 +1,6 @@
 """From a queue to a handler: batches, patience with what is down, isolation of what can never succeed."""
 
 import asyncio
-import random
 import time
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
@@ -9,6 +8,7 @@ from typing import Final
 
 import structlog
 
+from shared.backoff import compute_backoff
 from shared.codes import MessageCode
 from shared.errors import BridgeError, RecordError
 from shared.messaging.broker import Broker, Subscription
@@ -245,11 +245,11 @@ class _Delays:
     """Pauses that double, with jitter so that replicas do not return in step."""
 
     def __init__(self) -> None:
-        self._next = FIRST_DELAY
+        self._retries = 0
 
     def reset(self) -> None:
-        self._next = FIRST_DELAY
+        self._retries = 0
 
     async def wait(self) -> None:
-        await asyncio.sleep(self._next * random.uniform(0.5, 1.0))  # noqa: S311 - jitter
-        self._next = min(self._next * 2, LONGEST_DELAY)
+        await asyncio.sleep(compute_backoff(self._retries, FIRST_DELAY, LONGEST_DELAY, jitter=True))
+        self._retries += 1

@@ -12,6 +12,7 @@ from typing import Final
 
 from aio_pika.exceptions import ChannelNotFoundEntity
 
+from shared.backoff import compute_backoff
 from shared.errors import BridgeError
 from shared.messaging import rabbit_link
 from shared.messaging.broker import Broker
@@ -46,7 +47,7 @@ class Former:
         self._broker = broker
         self._empty_since: dict[str, float] = {}
         self._not_before = 0.0
-        self._pause = PAUSE
+        self._failures = 0
 
     async def carry_over(self, queue: Queue) -> bool:
         """Empty the former dead-letter queue of ``queue`` into today's and delete it; tell whether it is gone.
@@ -98,7 +99,7 @@ class Former:
         try:
             await self._broker.publish(letters)
         except BridgeError:
-            self._not_before = monotonic() + self._pause
-            self._pause = min(2 * self._pause, LONGEST_PAUSE)
+            self._not_before = monotonic() + compute_backoff(self._failures, PAUSE, LONGEST_PAUSE)
+            self._failures += 1
             raise
-        self._pause = PAUSE
+        self._failures = 0

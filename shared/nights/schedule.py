@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from datetime import UTC, date, datetime, time, timedelta
 from typing import Final, Literal
 
+from shared.backoff import compute_backoff
 from shared.clock import LONDON
 from shared.config import WEEKDAYS, Weekday
 
@@ -20,6 +21,7 @@ LATE_MINUTES: Final = 30
 MOST_EACH: Final = 31
 """Missed days that are run one by one after an outage; those before are covered by the oldest of them."""
 
+FIRST_PAUSE_SECONDS: Final = 60
 LONGEST_PAUSE: Final = timedelta(hours=1)
 """Between two attempts of a step that fails."""
 
@@ -108,7 +110,9 @@ def choose(step: Step, pending: Sequence[Pending], now: datetime) -> Choice | No
 
 def pause(attempts: int) -> timedelta:
     """Return how long to wait after so many attempts: not at all before the first, an hour at the longest."""
-    return min(timedelta(minutes=2 ** min(attempts - 1, 10)), LONGEST_PAUSE) if attempts > 0 else timedelta()
+    if attempts <= 0:
+        return timedelta()
+    return timedelta(seconds=compute_backoff(attempts - 1, FIRST_PAUSE_SECONDS, LONGEST_PAUSE.total_seconds()))
 
 
 def is_late(step: Step, due: datetime, ended_or_now: datetime) -> bool:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 import structlog
 
+from shared.backoff import compute_backoff
 from shared.errors import BridgeError, TransientError, TransportRefusedError
 from shared.metrics.registry import Metrics
 
@@ -129,7 +130,7 @@ class Rounds:
 
     def _failed(self, line: Line, error: BridgeError) -> None:
         state = self._states[line]
-        growing = min(self._pace.first * 2 ** min(state.failures, 30), self._pace.longest)
+        growing = compute_backoff(state.failures, self._pace.first, self._pace.longest)
         pause = self._pace.refused if isinstance(error, TransportRefusedError) else growing
         if isinstance(error, TransientError):
             pause = max(pause, error.retry_after_seconds or 0)

@@ -14,11 +14,13 @@ from services.console.notices.queue import ChannelId
 from services.console.notices.recipients import HOSTING, Channel, list_channels
 from services.console.notices.sending import Results, Sender
 from services.console.notices.words import Text
+from shared.backoff import compute_backoff
 from shared.config import BridgeConfig
 from shared.db.unit import Work
 from shared.transient import code_of, is_transient
 
-MAX_BACKOFF_MINUTES: Final = 60
+FIRST_BACKOFF_SECONDS: Final = 60
+MAX_BACKOFF_SECONDS: Final = 3600
 
 MAX_AGE: Final = timedelta(days=7)
 """An older message is dropped: later summaries have reported what still holds."""
@@ -26,11 +28,6 @@ MAX_AGE: Final = timedelta(days=7)
 SHUTDOWN_GRACE_SECONDS: Final = 5.0
 
 log = structlog.get_logger(__name__)
-
-
-def compute_backoff(attempts: int) -> timedelta:
-    """Return the delay after a failed attempt, given the number of attempts before it."""
-    return timedelta(minutes=min(2 ** min(attempts, MAX_BACKOFF_MINUTES.bit_length()), MAX_BACKOFF_MINUTES))
 
 
 class Dispatcher:
@@ -113,7 +110,8 @@ class Dispatcher:
                 code = failure.code
                 log.warning("notification not delivered", vpd=channel.vpd, code=code, error=failure.reason)
                 if not failure.is_final:
-                    retry_at[key] = now + compute_backoff(message.attempts)
+                    delay = compute_backoff(message.attempts, FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS)
+                    retry_at[key] = now + timedelta(seconds=delay)
         async with self._work.engine.begin() as connection:
             await health.record_results(connection, channel.vpd, results, now)
             await queue.update_message(
