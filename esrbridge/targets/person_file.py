@@ -8,12 +8,12 @@ from esrbridge.targets.target import Target
 from services.competency import person_file as competency
 from services.confirmations import person_file as confirmations
 from services.console.person_file import handed_out, rows_of
-from services.console.web.sheets import lines
 from services.ingest import person_file as ingest
 from services.outbound import person_file as outbound
 from services.people import person_file as people
 from shared.errors import ConfigurationError
 from shared.person_file import sections
+from shared.spreadsheets import write_csv
 
 HELD: Final = {
     "people": people.HELD,
@@ -54,4 +54,4 @@ class PersonFile(Target):
 
 
 def _table(said: dict[str, Any]) -> str:
-    return lines([("service", "part", "row", "name", "value"), *rows_of(said)])
+    return write_csv([("service", "part", "row", "name", "value"), *rows_of(said)])

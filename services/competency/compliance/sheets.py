@@ -1,26 +1,18 @@
-"""Figures and lists as CSV and as XLSX. No I/O here.
+"""Compliance figures and lists as CSV and XLSX. No I/O here."""
 
-A cell that begins like a formula would be worked out by the spreadsheet that opens it, whoever wrote the name of a
-ward or a person. In CSV such a cell gets an apostrophe in front (the usual counsel against CSV injection); in XLSX
-every text is written as text.
-"""
-
-import csv
-import io
 from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import Any, Final, Literal
 
-import xlsxwriter  # type: ignore[import-untyped]
-
 from services.competency.compliance.status import STATUSES
+from shared.spreadsheets import XLSX_MEDIA_TYPE, Sheet, write_csv, write_xlsx
 
 Format = Literal["json", "csv", "xlsx"]
 
 MEDIA: Final[dict[Format, str]] = {
     "json": "application/json",
     "csv": "text/csv",
-    "xlsx": "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
+    "xlsx": XLSX_MEDIA_TYPE,
 }
 
 FIGURES: Final = ("key", "name", "people", "lacking_people", "required", "valid", "percent", *STATUSES)
@@ -29,10 +21,6 @@ PEOPLE: Final = (
     "requirement", "status", "expires_on",
 )  # fmt: skip
 
-_DANGEROUS: Final = ("=", "+", "-", "@", "\t", "\r", "\n")
-_WIDTH: Final = 18
-_WIDE: Final = 36
-_WIDE_COLUMNS: Final = ("name", "organisation", "position", "requirement")
 
 Row = Mapping[str, Any]
 
@@ -48,37 +36,14 @@ def rows_of(said: Mapping[str, Any]) -> tuple[tuple[str, ...], Sequence[Row]]:
 def as_csv(said: Mapping[str, Any]) -> str:
     """Return an answer as CSV (RFC 4180) with a header row."""
     columns, rows = rows_of(said)
-    written = io.StringIO()
-    writer = csv.writer(written)
-    writer.writerow(columns)
-    writer.writerows([_safe(row[one]) for one in columns] for row in rows)
-    return written.getvalue()
+    return write_csv([columns, *([row[column] for column in columns] for row in rows)])
 
 
 def as_xlsx(said: Mapping[str, Any]) -> bytes:
     """Return an answer as a workbook of one sheet, named after the day; dates are dates and numbers are numbers."""
     columns, rows = rows_of(said)
-    written = io.BytesIO()
-    with xlsxwriter.Workbook(written, {"constant_memory": True}) as book:
-        sheet = book.add_worksheet(str(said["day"]))
-        bold, day = book.add_format({"bold": True}), book.add_format({"num_format": "yyyy-mm-dd"})
-        for place, one in enumerate(columns):
-            sheet.set_column(place, place, _WIDE if one in _WIDE_COLUMNS else _WIDTH)
-            sheet.write_string(0, place, one, bold)
-        for line, row in enumerate(rows, start=1):
-            for place, one in enumerate(columns):
-                value = row[one]
-                if value is None:
-                    continue
-                if one == "expires_on":
-                    sheet.write_datetime(line, place, date.fromisoformat(value), day)
-                elif isinstance(value, int | float):
-                    sheet.write_number(line, place, value)
-                else:
-                    sheet.write_string(line, place, str(value))
-        sheet.freeze_panes(1, 0)
-        sheet.autofilter(0, 0, len(rows), len(columns) - 1)
-    return written.getvalue()
+    cells = [[_to_cell(column, row[column]) for column in columns] for row in rows]
+    return write_xlsx([Sheet(str(said["day"]), columns, cells)], date_format="yyyy-mm-dd")
 
 
 def written_as(said: Mapping[str, Any], form: Format) -> bytes:
@@ -86,7 +51,5 @@ def written_as(said: Mapping[str, Any], form: Format) -> bytes:
     return as_xlsx(said) if form == "xlsx" else as_csv(said).encode()
 
 
-def _safe(value: Any) -> Any:  # noqa: ANN401 - a cell
-    if isinstance(value, str) and value.startswith(_DANGEROUS):
-        return f"'{value}"
-    return value
+def _to_cell(column: str, value: object) -> object:
+    return date.fromisoformat(value) if column == "expires_on" and isinstance(value, str) else value

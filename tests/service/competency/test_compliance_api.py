@@ -3,12 +3,11 @@
 import csv
 import io
 import json
-import zipfile
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
-from xml.etree import ElementTree as ET
 
+import openpyxl
 import pytest
 import yaml
 from sqlalchemy import text
@@ -42,16 +41,11 @@ async def told(module_database: str) -> None:
     await engine.dispose()
 
 
-def cells(content: bytes) -> list[list[str]]:
-    """Read the one sheet of a workbook: what each cell shows, and that no cell is a formula."""
-    with zipfile.ZipFile(io.BytesIO(content)) as book:
-        sheet = ET.fromstring(book.read("xl/worksheets/sheet1.xml"))
-        strings = book.read("xl/sharedStrings.xml") if "xl/sharedStrings.xml" in book.namelist() else b""
-    assert strings == b""
-    space = {"x": "http://schemas.openxmlformats.org/spreadsheetml/2006/main"}
-    assert sheet.findall(".//x:f", space) == []
-    rows = sheet.findall(".//x:row", space)
-    return [[(cell.findtext("x:v", "", space) or cell.findtext(".//x:t", "", space)) for cell in row] for row in rows]
+def cells(content: bytes) -> list[list[Any]]:
+    """Return the values of a workbook's first sheet, and check that no cell is a formula."""
+    rows = list(openpyxl.load_workbook(io.BytesIO(content)).worksheets[0].iter_rows())
+    assert [cell for row in rows for cell in row if cell.data_type == "f"] == []
+    return [[cell.value for cell in row] for row in rows]
 
 
 @pytest.mark.usefixtures("told")
@@ -122,7 +116,7 @@ def test_a_sheet_holds_texts_as_they_are_and_days_as_days() -> None:
     (heading, row) = cells(as_xlsx(LIST))
     assert heading[:2] == ["person_id", "name"]
     assert row[:2] == ["+1", "-2+3"]
-    assert row[-1] == "46112"  # 31 March 2026 as Excel counts days
+    assert row[-1].isoformat() == "2026-03-31T00:00:00"
 
 
 def run(*arguments: str, code: int = 0) -> str:

@@ -14,7 +14,7 @@ from services.console.audit import Deed
 from services.console.identity import staff_hash
 from services.console.schema import DEEDS
 from services.console.trail import Asked, Place
-from services.console.web.sheets import lines
+from shared.spreadsheets import write_csv
 from tests.service.console.web.rig import Web, web
 
 AUDIT = "/trusts/991/audit"
@@ -138,7 +138,7 @@ async def test_the_download_holds_all_that_matches_is_no_formula_and_is_written_
 
 
 def test_cells_keep_what_is_no_formula() -> None:
-    assert lines([["a", 1, "-1", "b,c"]]) == 'a,1,\'-1,"b,c"\r\n'
+    assert write_csv([["a", 1, "-1", "b,c"]]) == 'a,1,\'-1,"b,c"\r\n'
 
 
 async def test_the_database_lets_the_service_neither_change_nor_delete_what_was_written_down(site: Web) -> None:

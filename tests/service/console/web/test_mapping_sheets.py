@@ -13,8 +13,8 @@ from openpyxl import Workbook, load_workbook
 
 from services.console.web.pages.mappings.naming import Names
 from services.console.web.pages.mappings.sheet import HEADINGS, SheetError, read, rows_of
-from services.console.web.sheets import lines
 from shared.config.mappings import Acceptance, MappingSet, Row, from_json
+from shared.spreadsheets import write_csv
 from tests.service.console.web.rig import Web, web
 from tests.service.console.web.test_mappings import CONTENT, FIRE, HERE, MAPPINGS, SGA, drafted, sealed
 
@@ -127,7 +127,7 @@ mapped = st.builds(
 @given(st.lists(mapped, max_size=5, unique_by=(lambda row: row.said, lambda row: row.competence_id or row.said)))
 def test_what_goes_out_comes_back_as_it_was(rows: list[Row]) -> None:
     held = from_json({"for_esr": ["3100900"]}).model_copy(update={"mappings": tuple(rows)})
-    written = lines([HEADINGS, *rows_of(held, NAMES)])
+    written = write_csv([HEADINGS, *rows_of(held, NAMES)])
     assert read(written.encode(), held, NAMES) == held
 
 

@@ -1,0 +1,84 @@
+"""Writes tables as CSV and XLSX for people to open in a spreadsheet program. No I/O here.
+
+Text always stays text. In CSV, a cell that starts like a formula gets a leading apostrophe. In XLSX, text is stored
+as a string, so IDs also keep their leading zeros. Files that an LMS imports are not written here, because the
+apostrophe would change their data.
+"""
+
+import csv
+import io
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import date
+from typing import Any, Final
+
+XLSX_MEDIA_TYPE: Final = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
+FORMULA_PREFIXES: Final = ("=", "+", "-", "@", "\t", "\r", "\n")
+
+_MIN_COLUMN_CHARACTERS: Final = 12
+_MAX_COLUMN_CHARACTERS: Final = 60
+_MAX_TITLE_CHARACTERS: Final = 31
+_MAX_ROWS_IN_MEMORY: Final = 10_000
+_SPARE_ROWS: Final = 100
+"""Empty rows below a table that also get its drop-down lists."""
+
+
+@dataclass(frozen=True, slots=True)
+class Sheet:
+    """One sheet of a workbook."""
+
+    title: str
+    headings: Sequence[str]
+    rows: Sequence[Sequence[Any]]
+    choices: Mapping[str, Any] = field(default_factory=dict)
+    """Drop-down lists by heading: either the values, or a range of cells in the workbook."""
+
+
+def write_csv(rows: Iterable[Sequence[Any]]) -> str:
+    """Return rows as CSV (RFC 4180)."""
+    output = io.StringIO()
+    csv.writer(output).writerows([_escape_formula(cell) for cell in row] for row in rows)
+    return output.getvalue()
+
+
+def write_xlsx(sheets: Sequence[Sheet], *, date_format: str = "dd/mm/yyyy") -> bytes:
+    """Return a workbook whose headings stay in view and whose columns can be filtered."""
+    import xlsxwriter  # type: ignore[import-untyped]  # noqa: PLC0415 - slow to import, and CSV does not need it
+
+    output = io.BytesIO()
+    # Small workbooks stay out of temporary files. For large ones XlsxWriter would need gigabytes of memory.
+    is_large = any(len(sheet.rows) > _MAX_ROWS_IN_MEMORY for sheet in sheets)
+    with xlsxwriter.Workbook(output, {"constant_memory" if is_large else "in_memory": True}) as workbook:
+        heading_style = workbook.add_format({"bold": True, "bottom": 1, "text_wrap": True, "valign": "top"})
+        date_style = workbook.add_format({"num_format": date_format, "align": "left"})
+        for sheet in sheets:
+            worksheet = workbook.add_worksheet(sheet.title[:_MAX_TITLE_CHARACTERS])
+            for column, heading in enumerate(sheet.headings):
+                longest = max((len(str(row[column])) for row in sheet.rows), default=0)
+                width = min(max(longest + 2, _MIN_COLUMN_CHARACTERS), _MAX_COLUMN_CHARACTERS)
+                worksheet.set_column(column, column, width)
+                worksheet.write_string(0, column, heading, heading_style)
+                if heading in sheet.choices:
+                    rule = {"validate": "list", "source": sheet.choices[heading], "error_type": "warning"}
+                    worksheet.data_validation(1, column, len(sheet.rows) + _SPARE_ROWS, column, rule)
+            for line, row in enumerate(sheet.rows, start=1):
+                for column, value in enumerate(row):
+                    if isinstance(value, date):
+                        worksheet.write_datetime(line, column, value, date_style)
+                    elif isinstance(value, int | float):
+                        worksheet.write_number(line, column, value)
+                    elif isinstance(value, str) and value.startswith("<r>") and value.endswith("</r>"):
+                        # XlsxWriter would copy such a string into the file as XML.
+                        worksheet.write_rich_string(line, column, "<", "r", value[2:])
+                    elif value is not None:
+                        worksheet.write_string(line, column, str(value))
+            worksheet.freeze_panes(1, 0)
+            worksheet.autofilter(0, 0, max(len(sheet.rows), 1), len(sheet.headings) - 1)
+            worksheet.set_landscape()
+            worksheet.fit_to_pages(1, 0)
+            worksheet.repeat_rows(0)
+    return output.getvalue()
+
+
+def _escape_formula(cell: object) -> object:
+    return f"'{cell}" if isinstance(cell, str) and cell.startswith(FORMULA_PREFIXES) else cell
