@@ -6,7 +6,8 @@ from typing import Any, Final
 from sqlalchemy import func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.schema import AGAIN
+from services.competency.schema import AGAIN, MISSING
+from shared.db.bulk import build_bulk_insert
 
 PersonKey = tuple[str, str]
 
@@ -94,10 +95,7 @@ _ENQUEUE: Final = text(
     "ON CONFLICT (vpd, person_id) DO NOTHING"
 )
 
-_ENQUEUE_PEOPLE: Final = text(
-    "INSERT INTO competency.again (vpd, person_id) SELECT * FROM unnest(CAST(:vpd AS text[]), "
-    "CAST(:person_id AS text[])) ON CONFLICT (vpd, person_id) DO NOTHING"
-)
+_ENQUEUE_PEOPLE: Final = build_bulk_insert(AGAIN, ("vpd", "person_id"), on_conflict="ignore")
 
 _TAKE: Final = text(
     "WITH chosen AS MATERIALIZED (SELECT a.vpd, a.person_id FROM competency.again a "
@@ -107,10 +105,7 @@ _TAKE: Final = text(
     "RETURNING a.vpd, a.person_id"
 )
 
-_MISSING: Final = text(
-    "INSERT INTO competency.missing (vpd, name) SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:name AS text[])) "
-    "ON CONFLICT (vpd, name) DO NOTHING RETURNING vpd, name"
-)
+_MISSING: Final = build_bulk_insert(MISSING, ("vpd", "name"), on_conflict="ignore", returning=("vpd", "name"))
 
 _UNMAPPED: Final = text(
     "SELECT kind, name, competence_id, count(*) AS records, count(DISTINCT person_id) AS people FROM ("

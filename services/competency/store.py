@@ -12,6 +12,7 @@ from services.competency.domain import Catalogue, Decision, Definition, Known
 from services.competency.mappings.listed import listed
 from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEMA
 from shared.config.mappings import MappingSet
+from shared.db.bulk import build_bulk_insert
 from shared.events import Person
 
 __all__ = ["DECISIONS", "FACTS", "METADATA", "PEOPLE", "SCHEMA", "Held", "PersonKey"]
@@ -165,12 +166,11 @@ _KNOWN: Final = text(_PEOPLE.replace("{lock}", "OFFSET 0"))
 
 _LOCK: Final = text(_PEOPLE.replace("{lock}", "FOR UPDATE"))
 
-_LEARN: Final = text(
-    "INSERT INTO competency.people AS held (vpd, person_id, state, revision, hire_date) SELECT * FROM unnest("
-    "CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:state AS text[]), CAST(:revision AS bigint[]), "
-    "CAST(:hire_date AS text[])) ON CONFLICT (vpd, person_id) DO UPDATE "
-    "SET state = excluded.state, revision = excluded.revision, hire_date = excluded.hire_date "
-    "WHERE held.revision < excluded.revision"
+_LEARN: Final = build_bulk_insert(
+    PEOPLE,
+    ("vpd", "person_id", "state", "revision", "hire_date"),
+    on_conflict="update",
+    update_if="held.revision < excluded.revision",
 )
 
 _DEFINITIONS: Final = text(
@@ -185,14 +185,8 @@ _DECISIONS: Final = text(
     "SELECT * FROM competency.decisions d WHERE (d.vpd, d.person_id) = (t.vpd, t.person_id) OFFSET 0) d"
 )
 
-_SAVE: Final = text(
-    "INSERT INTO competency.decisions AS held (vpd, person_id, source, key, verdict, revision, need, decision) "
-    "SELECT vpd, person_id, source, key, verdict, revision, need, CAST(decision AS jsonb) FROM unnest("
-    "CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:source AS text[]), CAST(:key AS text[]), "
-    "CAST(:verdict AS text[]), CAST(:revision AS bigint[]), CAST(:need AS text[]), CAST(:decision AS text[])) "
-    "AS t(vpd, person_id, source, key, verdict, revision, need, decision) "
-    "ON CONFLICT (vpd, person_id, source, key) DO UPDATE SET verdict = excluded.verdict, "
-    "revision = excluded.revision, need = excluded.need, decision = excluded.decision"
+_SAVE: Final = build_bulk_insert(
+    DECISIONS, ("vpd", "person_id", "source", "key", "verdict", "revision", "need", "decision"), on_conflict="update"
 )
 
 _NAMED: Final = (

@@ -12,8 +12,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.dead_letters.checking import Schemas
 from services.console.identity import Identity, identify, new_key
-from services.console.schema import ACTIONS, EDITS, ITEMS, KEYS, LETTERS, METADATA, SCHEMA
+from services.console.schema import ACTIONS, EDITS, ITEMS, KEYS, LETTERS, METADATA, SCHEMA, STAFF
 from shared.accounting import LineFate
+from shared.db.bulk import build_bulk_insert
 from shared.db.ledger import FileKey
 from shared.messaging.message import Message
 
@@ -185,10 +186,7 @@ def message_of(row: AnyRow) -> Message:
     return msgspec.structs.replace(message, body=row.edited) if row.edited is not None else message
 
 
-_FIND_BY: Final = text(
-    "INSERT INTO console.letter_staff (vpd, hash, letter) SELECT * FROM unnest("
-    "CAST(:vpd AS text[]), CAST(:hash AS text[]), CAST(:letter AS text[])) ON CONFLICT DO NOTHING"
-)
+_FIND_BY: Final = build_bulk_insert(STAFF, ("vpd", "hash", "letter"), on_conflict="ignore")
 
 _UNSETTLED: Final = "(d.state <> 'resolved' OR d.outcome = 'parked')"
 

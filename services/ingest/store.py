@@ -15,6 +15,7 @@ from services.ingest.domain import ACCEPTED, File, Ruling
 from services.ingest.schema import FILES, METADATA
 from services.ingest.source import Checked
 from shared.accounting import Fate, summary
+from shared.db import locks
 from shared.db.conditions import one_of
 from shared.esr.faults import FileCode
 from shared.events import Told
@@ -136,7 +137,7 @@ async def set_checked(connection: AsyncConnection, vpd: str, name: str, sha256: 
 
 async def lock_trust(connection: AsyncConnection, vpd: str) -> None:
     """Let replicas rule on a trust's files one after the other."""
-    await connection.execute(text("SELECT pg_advisory_xact_lock(hashtextextended(:key, 7))"), {"key": f"ingest/{vpd}"})
+    await locks.lock_for_transaction(connection, locks.make_admission_key(vpd))
 
 
 async def streams_with_waiting(connection: AsyncConnection) -> list[tuple[str, str]]:

@@ -9,9 +9,11 @@ import msgspec
 from sqlalchemy import TextClause, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.outbound.schema import HIERARCHY
 from services.outbound.wanted import closes_on
 from shared import events
 from shared.config.accounts import AccountPolicy
+from shared.db.bulk import build_bulk_insert
 
 
 async def note_people(
@@ -166,15 +168,13 @@ REDELIVER: Final = text(
 )
 """What was delivered went into an account that is not the person's."""
 
-_HIERARCHY: Final = text("""
-INSERT INTO outbound.hierarchy AS held (vpd, kind, key, revision, file_no, said, dirty)
-SELECT vpd, kind, key, revision, file_no, CAST(said AS jsonb), true FROM unnest(CAST(:vpd AS text[]),
-    CAST(:kind AS text[]), CAST(:key AS text[]), CAST(:revision AS bigint[]), CAST(:file_no AS bigint[]),
-    CAST(:said AS text[])) AS t(vpd, kind, key, revision, file_no, said)
-ON CONFLICT (vpd, kind, key) DO UPDATE SET revision = excluded.revision, file_no = excluded.file_no,
-    said = excluded.said, dirty = true, refused = ''
-WHERE held.revision < excluded.revision
-""")
+_HIERARCHY: Final = build_bulk_insert(
+    HIERARCHY,
+    ("vpd", "kind", "key", "revision", "file_no", "said"),
+    expressions={"dirty": "true", "refused": "''"},
+    on_conflict="update",
+    update_if="held.revision < excluded.revision",
+)
 
 _IN_THE_LMS: Final = "(held.there OR held.state IN ('delivered', 'withdrawing'))"
 """Whether the LMS holds an achievement, be it as it was before a change, or though ESR holds it no longer."""

@@ -1,20 +1,19 @@
 """One at a time per trust: replicas that find a trust taken leave it to whoever has it."""
 
 import asyncio
-import hashlib
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
-from typing import Final
 
-from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
+
+from shared.db import locks
 
 
 @asynccontextmanager
 async def trust_lock(engine: AsyncEngine, purpose: str, vpd: str) -> AsyncIterator[bool]:
     """Hold the lock of one purpose for one trust; yield whether it was free. It ends with its transaction."""
     async with engine.begin() as connection:
-        yield bool(await connection.scalar(_FOR_A_TRANSACTION, {"number": _number(purpose, vpd)}))
+        yield await locks.try_lock_for_transaction(connection, locks.make_outbound_key(purpose, vpd))
 
 
 class TrustLocks:
@@ -32,34 +31,39 @@ class TrustLocks:
     @asynccontextmanager
     async def hold(self, vpd: str) -> AsyncIterator[bool]:
         """Hold the lock for one trust; yield whether it was free. No two tasks may ask for the same trust."""
-        number = _number(self._purpose, vpd)
-        session = await self._take(number)
+        key = locks.make_outbound_key(self._purpose, vpd)
+        session = await self._take(key)
         try:
             yield session is not None
         finally:
             if session is not None:
-                await self._give_back(session, number)
+                await self._give_back(session, key)
 
-    async def _take(self, number: int) -> "_Session | None":
+    async def _take(self, key: locks.LockKey) -> "_Session | None":
         async with self._turn:
             if self._session is None:
                 self._session = await _Session.open(self._engine)
             session = self._session
-            free = await self._ask(session, _TAKE, number)
+            free = await self._ask(session, locks.try_lock_for_session, key)
             session.held += free
             await self._close_idle(session)
             return session if free else None
 
-    async def _give_back(self, session: "_Session", number: int) -> None:
+    async def _give_back(self, session: "_Session", key: locks.LockKey) -> None:
         async with self._turn:
             if session is self._session:  # else the connection was lost, and the lock with it
-                await self._ask(session, _GIVE_BACK, number)
+                await self._ask(session, locks.unlock_for_session, key)
                 session.held -= 1
                 await self._close_idle(session)
 
-    async def _ask(self, session: "_Session", statement: str, number: int) -> bool:
+    async def _ask(
+        self,
+        session: "_Session",
+        function: Callable[[AsyncConnection, locks.LockKey], Awaitable[bool]],
+        key: locks.LockKey,
+    ) -> bool:
         try:
-            return bool(await session.connection.scalar(text(statement), {"number": number}))
+            return await function(session.connection, key)
         except BaseException:
             self._session = None
             await session.end()
@@ -88,12 +92,3 @@ class _Session:
         """Let go of all locks, whatever state the connection is in: it must not go back to the pool with them."""
         await self.connection.invalidate()
         await self.connection.close()
-
-
-def _number(purpose: str, vpd: str) -> int:
-    return int.from_bytes(hashlib.blake2b(f"{purpose}/{vpd}".encode(), digest_size=8).digest(), signed=True)
-
-
-_FOR_A_TRANSACTION: Final = text("SELECT pg_try_advisory_xact_lock(:number)")
-_TAKE: Final = "SELECT pg_try_advisory_lock(:number)"
-_GIVE_BACK: Final = "SELECT pg_advisory_unlock(:number)"

@@ -9,6 +9,8 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.derivation.hierarchy import Item, Place, derive_place
+from services.people.schema import HIERARCHY
+from shared.db.bulk import build_bulk_insert
 from shared.events import Cause
 from shared.facts import Fact, Version
 
@@ -82,12 +84,13 @@ CROSS JOIN LATERAL (
 WHERE d.vpd IS NULL OR (d.file_no, d.line) < (f.file_no, f.line)
 """)
 
-_CREATE: Final = text("""
-INSERT INTO people.hierarchy (vpd, kind, key, revision, item)
-SELECT t.vpd, t.kind, t.key, 0, CAST('{}' AS jsonb)
-FROM unnest(CAST(:vpd AS text[]), CAST(:kind AS text[]), CAST(:key AS text[])) AS t(vpd, kind, key)
-ORDER BY 1, 2, 3 ON CONFLICT (vpd, kind, key) DO NOTHING
-""")
+_CREATE: Final = build_bulk_insert(
+    HIERARCHY,
+    ("vpd", "kind", "key"),
+    expressions={"revision": "0", "item": "CAST('{}' AS jsonb)"},
+    sort=True,
+    on_conflict="ignore",
+)
 
 _LOCK: Final = text("""
 SELECT h.vpd, h.kind, h.key, h.item, h.revision FROM people.hierarchy h

@@ -8,7 +8,8 @@ import msgspec
 from sqlalchemy import func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.people.schema import METADATA, PEOPLE, SCHEMA
+from services.people.schema import AGAIN, METADATA, PEOPLE, SCHEMA
+from shared.db.bulk import build_bulk_insert
 from shared.events import Cause, Person
 from shared.facts import Version
 
@@ -71,7 +72,7 @@ async def save(connection: AsyncConnection, rows: Sequence[Row]) -> None:
             "person": [msgspec.json.encode(row.person).decode() for row in rows],
             "file_no": [row.file_no for row in rows],
             "due": [row.due for row in rows],
-            "number": [row.person.employee_number for row in rows],
+            "employee_number": [row.person.employee_number for row in rows],
             "identity": [row.identity for row in rows],
         },
     )
@@ -170,16 +171,10 @@ _LOCK: Final = text(
     "SELECT * FROM people.people p WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id) FOR UPDATE) p"
 )
 
-_SAVE: Final = text(
-    "INSERT INTO people.people (vpd, person_id, state, revision, person, file_no, due, employee_number, identity) "
-    "SELECT vpd, person_id, state, revision, CAST(person AS jsonb), file_no, due, number, identity "
-    "FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), "
-    "CAST(:state AS text[]), CAST(:revision AS bigint[]), CAST(:person AS text[]), CAST(:file_no AS bigint[]), "
-    "CAST(:due AS date[]), CAST(:number AS text[]), CAST(:identity AS text[])) "
-    "AS t(vpd, person_id, state, revision, person, file_no, due, number, identity) "
-    "ON CONFLICT (vpd, person_id) DO UPDATE SET state = excluded.state, revision = excluded.revision, "
-    "person = excluded.person, file_no = excluded.file_no, due = excluded.due, "
-    "employee_number = excluded.employee_number, identity = excluded.identity"
+_SAVE: Final = build_bulk_insert(
+    PEOPLE,
+    ("vpd", "person_id", "state", "revision", "person", "file_no", "due", "employee_number", "identity"),
+    on_conflict="update",
 )
 """The rows are there; ON CONFLICT finds each by the key, where UPDATE with a join may read the whole table."""
 
@@ -192,9 +187,8 @@ _MERGE: Final = (
     "WHERE held.file_no < excluded.file_no"
 )
 
-_ENQUEUE: Final = text(
-    "INSERT INTO people.again AS held (vpd, person_id, file, file_no) SELECT * FROM unnest(CAST(:vpd AS text[]), "
-    f"CAST(:person_id AS text[]), CAST(:file AS text[]), CAST(:file_no AS bigint[])){_MERGE}"
+_ENQUEUE: Final = build_bulk_insert(
+    AGAIN, ("vpd", "person_id", "file", "file_no"), on_conflict="update", update_if="held.file_no < excluded.file_no"
 )
 
 _ENQUEUE_TRUST: Final = text(

@@ -6,10 +6,12 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 import msgspec
-from sqlalchemy import TextClause, text
+from sqlalchemy import MetaData, TextClause, text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from shared.accounting import Fate
+from shared.db import tables
+from shared.db.bulk import build_bulk_insert
 from shared.db.engine import LAZILY
 from shared.db.ledger import FileKey
 from shared.facts import Deletion, Fact, Version
@@ -44,7 +46,13 @@ class FactStore:
     def __init__(self, schema: str) -> None:
         self._upsert = _sql(_UPSERT, schema)
         self._make_room = _sql(_MAKE_ROOM, schema)
-        self._delete = _sql(_DELETE, schema)
+        self._delete = build_bulk_insert(
+            tables.deletions(MetaData(schema=schema)),
+            ("vpd", "entity", "key", "file_no", "line"),
+            on_conflict="update",
+            update_if="(held.file_no, held.line) < (excluded.file_no, excluded.line)",
+            sort=True,
+        )
         self._owners = _sql(_OWNERS, schema)
         self._live = _sql(_LIVE, schema)
 
@@ -191,13 +199,6 @@ DELETE FROM {schema}.facts WHERE ctid = ANY(ARRAY(
 )) RETURNING vpd, owner, file, file_no, line
 """
 
-_DELETE: Final = """
-INSERT INTO {schema}.deletions AS held (vpd, entity, key, file_no, line)
-SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:entity AS text[]), CAST(:key AS text[]), CAST(:file_no AS bigint[]),
-    CAST(:line AS int[])) AS t(vpd, entity, key, file_no, line) ORDER BY 1, 2, 3
-ON CONFLICT (vpd, entity, key) DO UPDATE SET file_no = excluded.file_no, line = excluded.line
-WHERE (held.file_no, held.line) < (excluded.file_no, excluded.line)
-"""
 
 _OWNERS: Final = """
 SELECT DISTINCT f.vpd, f.entity, f.key, f.owner

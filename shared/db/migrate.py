@@ -16,6 +16,7 @@ from sqlalchemy import Connection, MetaData, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from shared.db import locks
 from shared.db.engine import make_engine
 from shared.db.releases import HISTORIES, SERVICES, SETTINGS
 from shared.db.rights import grants
@@ -35,9 +36,6 @@ ATTEMPTS: Final = 400
 """How often it tries: about ten minutes."""
 
 _INSUFFICIENT_PRIVILEGE: Final = "42501"
-
-_LOCK: Final = 0x6573726272
-"""Advisory lock: two hosts that migrate at once take turns."""
 
 
 async def migrate(engine: AsyncEngine, passwords: Mapping[str, str], services: Sequence[str] = SERVICES) -> None:
@@ -69,13 +67,13 @@ async def _turn(engine: AsyncEngine) -> AsyncIterator[None]:
     async with engine.connect() as holder:
         await holder.execution_options(isolation_level="AUTOCOMMIT")
         while True:
-            if await holder.scalar(text("SELECT pg_try_advisory_lock(:lock)"), {"lock": _LOCK}):
+            if await locks.try_lock_for_session(holder, locks.MIGRATIONS):
                 break
             await asyncio.sleep(PAUSE / 4)
         try:
             yield
         finally:
-            await holder.execute(text("SELECT pg_advisory_unlock(:lock)"), {"lock": _LOCK})
+            await locks.unlock_for_session(holder, locks.MIGRATIONS)
 
 
 async def _bring(engine: AsyncEngine, roles: Roles, service: str, password: str) -> None:

@@ -11,9 +11,11 @@ from typing import Any, Final
 
 import msgspec
 import structlog
-from sqlalchemy import Row, text
+from sqlalchemy import MetaData, Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from shared.db import tables
+from shared.db.bulk import build_bulk_insert
 from shared.db.engine import LAZILY
 from shared.errors import BrokerRefusedError, TransientError, UndeliverableError
 from shared.messaging.broker import Broker
@@ -52,9 +54,8 @@ class Outbox:
         self._full = False
         self._full_until = 0.0
         table = f"{schema}.outbox"
-        self._insert = text(
-            f"INSERT INTO {table} (vpd, messages) SELECT * FROM "
-            "unnest(CAST(:vpd AS text[]), CAST(:messages AS bytea[])) RETURNING vpd, id"
+        self._insert = build_bulk_insert(
+            tables.outbox(MetaData(schema=schema)), ("vpd", "messages"), returning=("vpd", "id")
         )
         these = "(vpd, id) IN (SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:id AS bigint[])))"
         # Should it be lost, the messages are published again.

@@ -5,10 +5,11 @@ from dataclasses import dataclass
 from datetime import date, datetime
 from typing import Any, Final
 
-from sqlalchemy import Row, Table, case, func, select, text, tuple_, update
+from sqlalchemy import Row, Table, case, func, select, tuple_, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from shared.db import locks
 from shared.nights.schedule import Occurrence
 
 StepKey = tuple[str, str]
@@ -38,8 +39,7 @@ class NightStore:
 
     async def lock(self, connection: AsyncConnection, vpd: str, step: str) -> bool:
         """Take a step of a trust until the transaction ends, however it ends; return whether it was free."""
-        key = f"{self._schema}/{step}/{vpd}"
-        return bool(await connection.scalar(_LOCK, {"key": key}))
+        return await locks.try_lock_for_transaction(connection, locks.make_night_step_key(self._schema, step, vpd))
 
     async def pending(self, connection: AsyncConnection, keys: Iterable[StepKey], upto: datetime) -> Sequence[AnyRow]:
         """Return the unsettled nights of these steps that were due by a moment."""
@@ -155,6 +155,3 @@ class NightStore:
     def _is(self, vpd: str, step: str, day: date) -> Any:  # noqa: ANN401 - a SQL condition
         table = self._nights
         return (table.c.vpd == vpd) & (table.c.step == step) & (table.c.day == day)
-
-
-_LOCK: Final = text("SELECT pg_try_advisory_xact_lock(hashtextextended(:key, 23))")

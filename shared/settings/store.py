@@ -9,6 +9,7 @@ import msgspec
 from sqlalchemy import delete, func, insert, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from shared.db import locks
 from shared.settings.merging import StoredPart, Value
 from shared.settings.schema import REMOVALS
 
@@ -17,9 +18,6 @@ Lease = tuple[str, int]
 
 FAULT_LEASE: Final = 0
 """In place of a revision: the process's files still have the part's errors."""
-
-_LOCK: Final = 0x7365747469
-"""Advisory lock: processes that see a change at once enter it once."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +55,7 @@ async def held(connection: AsyncConnection, revision: int) -> tuple[dict[str, An
 
 async def lock_parts(connection: AsyncConnection) -> dict[str, StoredPart]:
     """Return the newest revision of each part. No other process adds one until the transaction ends."""
-    await connection.execute(text("SELECT pg_advisory_xact_lock(:lock)"), {"lock": _LOCK})
+    await locks.lock_for_transaction(connection, locks.SETTINGS)
     return {row.part: StoredPart(row.revision, row.said, row.leased) for row in await connection.execute(_LAST)}
 
 

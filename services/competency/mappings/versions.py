@@ -10,6 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import MAPPING_ACTIONS, MAPPING_STATE, MAPPING_VERSIONS
 from shared.config.mappings import MappingSet, as_json
+from shared.db.bulk import build_bulk_insert
 from shared.service.credentials import describe_credential
 
 BRIDGE_YAML: Final = 0
@@ -33,14 +34,14 @@ async def hold(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, in
     wanted = {"vpds": sorted(set(vpds))}
     found = {row.vpd: row.version for row in await connection.execute(_HOLD, wanted)}
     if len(found) < len(wanted["vpds"]):
-        await connection.execute(_FIRST, wanted)
+        await connection.execute(_FIRST, {"vpd": wanted["vpds"]})
         found = {row.vpd: row.version for row in await connection.execute(_HOLD, wanted)}
     return found
 
 
 async def lock(connection: AsyncConnection, vpd: str) -> Standing:
     """Wait for whoever decides under the version of a trust; return how it stands."""
-    await connection.execute(_FIRST, {"vpds": [vpd]})
+    await connection.execute(_FIRST, {"vpd": [vpd]})
     query = select(MAPPING_STATE).where(MAPPING_STATE.c.vpd == vpd).with_for_update()
     row = (await connection.execute(query)).one()
     return Standing(row.version, row.next_version, row.next_on)
@@ -141,7 +142,6 @@ _HOLD: Final = text(
     "SELECT vpd, version FROM competency.mapping_state WHERE vpd = ANY(CAST(:vpds AS text[])) ORDER BY vpd FOR SHARE"
 )
 
-_FIRST: Final = text(
-    "INSERT INTO competency.mapping_state (vpd, version) SELECT vpd, 0 FROM unnest(CAST(:vpds AS text[])) AS t(vpd) "
-    "ORDER BY vpd ON CONFLICT (vpd) DO NOTHING"
+_FIRST: Final = build_bulk_insert(
+    MAPPING_STATE, ("vpd",), expressions={"version": "0"}, sort=True, on_conflict="ignore"
 )

@@ -4,10 +4,11 @@ from collections.abc import Collection
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from sqlalchemy import Row, func, select, text, tuple_, update
+from sqlalchemy import Row, func, select, tuple_, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import NOTICES
+from shared.db import locks
 
 LEASE: Final = timedelta(minutes=5)
 """Renewed while a delivery runs, so it is how long the messages of a killed replica wait."""
@@ -15,7 +16,6 @@ LEASE: Final = timedelta(minutes=5)
 ChannelId = tuple[str, str]
 """The VPD and the channel's key."""
 
-_CLAIM_LOCK: Final = 0x6E6F74696366
 _CHANNEL: Final = tuple_(NOTICES.c.vpd, NOTICES.c.place)
 _IS_WAITING: Final = NOTICES.c.next_at.is_not(None)
 
@@ -30,7 +30,7 @@ async def claim_due(
         .group_by(NOTICES.c.vpd, NOTICES.c.place)
         .having(func.min(NOTICES.c.next_at) <= now, ~func.bool_or(NOTICES.c.leased & (NOTICES.c.next_at > now)))
     )
-    if not await connection.scalar(text("SELECT pg_try_advisory_xact_lock(:lock)"), {"lock": _CLAIM_LOCK}):
+    if not await locks.try_lock_for_transaction(connection, locks.NOTICE_CLAIMS):
         return {}
     lease = update(NOTICES).where(_IS_WAITING, _CHANNEL.in_(due_channels)).values(leased=True, next_at=now + LEASE)
     claimed: dict[ChannelId, list[Row[Any]]] = {}

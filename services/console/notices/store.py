@@ -12,9 +12,7 @@ from services.console.notices.rules import Due, Found
 from services.console.notices.words import Text
 from services.console.schema import MATTERS, NOTICES, TOLD
 from shared.attention.matters import Cause, Matter, What
-
-_LOCK: Final = 0x6E6F74696365
-"""Advisory lock: one replica at a time decides which notifications are due."""
+from shared.db import locks
 
 RETENTION: Final = timedelta(days=30)
 """How long finished notifications are kept."""
@@ -25,7 +23,7 @@ _WITHOUT_SERVED_TRUST: Final = (What.TRUST_REMOVED, What.SETTINGS, What.NOTIFICA
 
 async def is_free(connection: AsyncConnection) -> bool:
     """Try to take the lock until the transaction ends."""
-    return bool(await connection.scalar(text("SELECT pg_try_advisory_xact_lock(:lock)"), {"lock": _LOCK}))
+    return await locks.try_lock_for_transaction(connection, locks.NOTICE_PLANNING)
 
 
 async def learn(connection: AsyncConnection, service: str, matters: Iterable[Matter], now: datetime) -> None:

@@ -10,6 +10,7 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from services.ingest.schema import COLLECTED
+from shared.db import locks
 from shared.transport.port import Entry
 
 
@@ -17,7 +18,7 @@ from shared.transport.port import Entry
 async def turn(engine: AsyncEngine, vpd: str, folder: str) -> AsyncIterator[bool]:
     """Hold a connection's turn; yield whether it was free. Replicas leave a connection to whoever has its turn."""
     async with engine.begin() as connection:
-        yield bool(await connection.scalar(_TURN, {"key": f"collect/{vpd}/{folder}"}))
+        yield await locks.try_lock_for_transaction(connection, locks.make_collection_key(vpd, folder))
 
 
 async def fresh(connection: AsyncConnection, vpd: str, folder: str, listed: Sequence[Entry]) -> set[Entry]:
@@ -48,8 +49,6 @@ async def note(connection: AsyncConnection, vpd: str, folder: str, entry: Entry,
     )
     await connection.execute(row.on_conflict_do_nothing())
 
-
-_TURN: Final = text("SELECT pg_try_advisory_xact_lock(hashtextextended(:key, 8))")
 
 _FRESH: Final = text(
     "SELECT l.name, l.size, l.mtime_ns FROM unnest(CAST(:name AS text[]), CAST(:size AS bigint[]), "

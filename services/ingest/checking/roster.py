@@ -15,6 +15,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.ingest.domain import Absence, File
 from services.ingest.schema import MENTIONS, ROSTER
 from services.ingest.source import Mention
+from shared.db.bulk import build_bulk_insert
 
 CHUNK: Final = 5_000
 
@@ -27,7 +28,7 @@ async def note(connection: AsyncConnection, vpd: str, sha256: str, mentions: Ite
         last = {one.person_id: one.gone for one in chunk}
         people = sorted(last)
         await connection.execute(
-            _NOTE, {"vpd": vpd, "sha256": sha256, "person": people, "gone": [last[one] for one in people]}
+            _NOTE, {"vpd": vpd, "sha256": sha256, "person_id": people, "gone": [last[one] for one in people]}
         )
 
 
@@ -66,12 +67,7 @@ async def absentees(connection: AsyncConnection, vpd: str) -> list[dict[str, str
     ]
 
 
-_NOTE: Final = text(
-    "INSERT INTO ingest.mentions (vpd, sha256, person_id, gone) "
-    "SELECT :vpd, :sha256, t.person_id, t.gone "
-    "FROM unnest(CAST(:person AS text[]), CAST(:gone AS bool[])) AS t(person_id, gone) "
-    "ON CONFLICT (vpd, sha256, person_id) DO UPDATE SET gone = excluded.gone"
-)
+_NOTE: Final = build_bulk_insert(MENTIONS, ("person_id", "gone"), scalars=("vpd", "sha256"), on_conflict="update")
 
 # Mentions come and go with their file, so the database may think that there are none, or few. Nothing below leaves it
 # a choice but to look each person up by the whole key.

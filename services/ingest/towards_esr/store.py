@@ -10,6 +10,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.schema import ANSWERS, FILES, LINE_CODES, UNANSWERED
 from services.ingest.store import is_arrival
+from shared.db import locks
+from shared.db.bulk import build_bulk_insert
 from shared.db.conditions import one_of
 from shared.transport.departed import Departed
 
@@ -39,9 +41,7 @@ async def unanswered(connection: AsyncConnection, vpds: Sequence[str]) -> Sequen
 
 async def lock(connection: AsyncConnection, row: AnyRow) -> AnyRow | None:
     """Let replicas answer a trust's files one after the other; None when another one has answered this file."""
-    await connection.execute(
-        text("SELECT pg_advisory_xact_lock(hashtextextended(:key, 7))"), {"key": f"ingest/answers/{row.vpd}"}
-    )
+    await locks.lock_for_transaction(connection, locks.make_answers_key(row.vpd))
     query = select(FILES).where(is_arrival(row.vpd, row.name, row.sha256), text(UNANSWERED))
     return (await connection.execute(query)).first()
 
@@ -163,8 +163,4 @@ async def of_file(connection: AsyncConnection, vpd: str, file: str) -> list[dict
     return [dict(row._mapping) for row in await connection.execute(query)]  # noqa: SLF001 - SQLAlchemy's public name
 
 
-_KEEP_CODES: Final = text(
-    "INSERT INTO ingest.line_codes (vpd, file, line, code) SELECT * FROM unnest(CAST(:vpd AS text[]), "
-    "CAST(:file AS text[]), CAST(:line AS bigint[]), CAST(:code AS text[])) AS t(vpd, file, line, code) "
-    "ON CONFLICT (vpd, file, line) DO UPDATE SET code = excluded.code"
-)
+_KEEP_CODES: Final = build_bulk_insert(LINE_CODES, ("vpd", "file", "line", "code"), on_conflict="update")

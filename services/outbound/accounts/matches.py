@@ -11,7 +11,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts.matching import Match
 from services.outbound.desired import REDELIVER
-from services.outbound.schema import DECISIONS
+from services.outbound.schema import DECISIONS, MATCHES
+from shared.db.bulk import build_bulk_insert
 from shared.lms.writer_port import Candidate
 
 
@@ -86,14 +87,14 @@ async def note(connection: AsyncConnection, vpd: str, found: Sequence[Found], no
         _NOTE,
         {
             "vpd": vpd,
-            "now": now,
+            "changed_at": now,
             "person_id": [one.person_id for one in ordered],
             "revision": [one.revision for one in ordered],
             "state": [states[one.match.verdict] for one in ordered],
             "reason": [one.match.reason for one in ordered],
             "candidates": [msgspec.json.encode(list(one.candidates)).decode() for one in ordered],
             "lms_id": [one.match.lms_id for one in ordered],
-            "before": [one.linked.idnumber if one.linked else "" for one in ordered],
+            "idnumber_before": [one.linked.idnumber if one.linked else "" for one in ordered],
         },
     )
 
@@ -167,17 +168,12 @@ _TAKEN: Final = text(
     "WHERE vpd = :vpd AND lms_id <> '' AND lms_id = ANY(CAST(:lms_id AS text[]))"
 )
 
-_NOTE: Final = text("""
-INSERT INTO outbound.matches AS held (vpd, person_id, revision, state, reason, candidates, lms_id, idnumber_before,
-    changed_at)
-SELECT :vpd, person_id, revision, state, reason, CAST(candidates AS jsonb), lms_id, before, :now FROM unnest(
-    CAST(:person_id AS text[]), CAST(:revision AS bigint[]), CAST(:state AS text[]), CAST(:reason AS text[]),
-    CAST(:candidates AS text[]), CAST(:lms_id AS text[]), CAST(:before AS text[]))
-    AS t(person_id, revision, state, reason, candidates, lms_id, before)
-ON CONFLICT (vpd, person_id) DO UPDATE SET revision = excluded.revision, state = excluded.state,
-    reason = excluded.reason, candidates = excluded.candidates, lms_id = excluded.lms_id,
-    idnumber_before = excluded.idnumber_before, changed_at = excluded.changed_at
-""")
+_NOTE: Final = build_bulk_insert(
+    MATCHES,
+    ("person_id", "revision", "state", "reason", "candidates", "lms_id", "idnumber_before"),
+    scalars=("vpd", "changed_at"),
+    on_conflict="update",
+)
 
 _CHANGE: Final = text(
     "UPDATE outbound.matches SET state = :state, reason = :reason, lms_id = :lms_id, idnumber_before = :before, "

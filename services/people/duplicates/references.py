@@ -16,6 +16,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.people.duplicates.identity import Entry, is_another_person
 from services.people.reading import deletion_of, fact_of
 from shared.codes import LmsCode
+from shared.db import locks
 from shared.errors import RecordError
 from shared.facts import Version
 from shared.records import Batch, Record
@@ -40,7 +41,7 @@ async def settle(connection: AsyncConnection, batch: Batch) -> None:
     if not said:
         return
     for vpd in sorted({record.message.vpd for record in said}):
-        await connection.execute(_LOCK, {"key": f"people/references/{vpd}"})
+        await locks.lock_for_transaction(connection, locks.make_references_key(vpd))
     known, entries = await _load_known(connection, said)
     spelled: dict[int, Record | RecordError] = {}
     for record in sorted(said, key=lambda one: one.version.order):
@@ -113,8 +114,6 @@ async def _load_known(connection: AsyncConnection, said: Sequence[Record]) -> tu
         entries[row.vpd, row.key] = (Version(row.file, row.file_no, row.line), row.data)
     return known, entries
 
-
-_LOCK: Final = text("SELECT pg_advisory_xact_lock(hashtextextended(:key, 7))")
 
 _ALIKE: Final = text(
     "WITH known AS MATERIALIZED (SELECT vpd, key, "

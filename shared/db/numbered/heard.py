@@ -13,9 +13,11 @@ from itertools import groupby
 from typing import Any, Final
 
 import structlog
-from sqlalchemy import text
+from sqlalchemy import MetaData, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from shared.db import tables
+from shared.db.bulk import build_bulk_insert
 from shared.db.unit import Work
 from shared.events import FileCompleted
 from shared.messaging.message import Message
@@ -63,7 +65,13 @@ class Heard:
         self._note = text(_NOTE.format(schema=schema))
         self._wait = text(_WAIT.format(schema=schema))
         self._shut = text(_SHUT.format(schema=schema))
-        self._open = text(_OPEN.format(schema=schema))
+        self._open = build_bulk_insert(
+            tables.gates(MetaData(schema=schema)),
+            ("vpd", "stream", "upto"),
+            on_conflict="update",
+            update_if="held.upto < excluded.upto",
+            sort=True,
+        )
         keys = {"waiting": "vpd, stream, file_no", "heard": "vpd, stream, file_no, service, shard"}
         self._forget = [text(_FORGET.format(schema=schema, table=table, key=key)) for table, key in keys.items()]
 
@@ -193,11 +201,6 @@ FROM {schema}.waiting w LEFT JOIN {schema}.gates g USING (vpd, stream) CROSS JOI
 WHERE w.file_no > COALESCE(g.upto, 0) ORDER BY w.vpd, w.stream, w.file_no
 """
 
-_OPEN: Final = """
-INSERT INTO {schema}.gates AS held (vpd, stream, upto)
-SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:stream AS text[]), CAST(:upto AS bigint[])) ORDER BY 1, 2
-ON CONFLICT (vpd, stream) DO UPDATE SET upto = excluded.upto WHERE held.upto < excluded.upto
-"""
 
 _FORGET: Final = """
 DELETE FROM {schema}.{table} WHERE ({key}) IN (

@@ -1,0 +1,72 @@
+"""Statements that write many rows at once, derived from a table's definition.
+
+Each column is sent as one array and expanded with ``unnest``. The SQL is therefore the same for any number of rows,
+and PostgreSQL prepares it once. Build a statement once, at import or in a constructor, not for each call.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import Literal
+
+from sqlalchemy import JSON, Table, TextClause, text
+from sqlalchemy.dialects.postgresql.asyncpg import dialect
+
+_DIALECT = dialect()  # type: ignore[no-untyped-call]
+
+
+def build_bulk_insert(
+    table: Table,
+    arrays: Sequence[str],
+    *,
+    scalars: Sequence[str] = (),
+    expressions: Mapping[str, str] | None = None,
+    on_conflict: Literal["fail", "ignore", "update"] = "fail",
+    update_if: str = "",
+    sort: bool = False,
+    returning: Sequence[str] = (),
+) -> TextClause:
+    """Return an INSERT whose parameters are named after the columns. Raises KeyError for an unknown column.
+
+    Args:
+        table: The table to write to.
+        arrays: Columns whose parameter is a list with one value for each row. JSON is passed as encoded text.
+        scalars: Columns whose parameter is one value for all rows.
+        expressions: Columns that are set by an SQL expression.
+        on_conflict: What happens to a row whose primary key exists. "update" overwrites all the given columns.
+        update_if: An SQL condition for that update. The stored row is ``held`` and the new one is ``excluded``.
+        sort: Write in primary key order, so that concurrent batches cannot deadlock. Not needed for sorted input.
+        returning: Columns to return for each row that was written.
+    """
+    quote = _DIALECT.identifier_preparer.quote
+    parameters, values = [], {}
+    for name in arrays:
+        # asyncpg would pass each JSON value through a codec; a cast from text in the server is faster.
+        is_json = isinstance(table.c[name].type, JSON)
+        parameters.append(f"CAST(:{name} AS {'TEXT' if is_json else _get_sql_type(table, name)}[])")
+        values[name] = f"CAST(t.{quote(name)} AS {_get_sql_type(table, name)})" if is_json else f"t.{quote(name)}"
+    values |= {name: f"CAST(:{name} AS {_get_sql_type(table, name)})" for name in scalars}
+    values |= {table.c[name].name: expression for name, expression in (expressions or {}).items()}
+    key = [column.name for column in table.primary_key]
+
+    sql = (
+        f"INSERT INTO {table.fullname} AS held ({_join(list(values))}) "
+        f"SELECT {', '.join(values.values())} FROM unnest({', '.join(parameters)}) AS t({_join(arrays)})"
+    )
+    if sort:
+        sql += " ORDER BY " + ", ".join(values[name] for name in key if name in arrays)
+    if on_conflict == "ignore":
+        sql += f" ON CONFLICT ({_join(key)}) DO NOTHING"
+    elif on_conflict == "update":
+        changes = ", ".join(f"{quote(name)} = excluded.{quote(name)}" for name in values if name not in key)
+        sql += f" ON CONFLICT ({_join(key)}) DO UPDATE SET {changes}" + (f" WHERE {update_if}" if update_if else "")
+    if returning:
+        sql += f" RETURNING {_join(returning)}"
+    return text(sql)
+
+
+def _get_sql_type(table: Table, column: str) -> str:
+    # A collation belongs to the column, and is not allowed inside a cast.
+    return table.c[column].type.compile(_DIALECT).partition(" COLLATE ")[0]
+
+
+def _join(columns: Sequence[str]) -> str:
+    return ", ".join(map(_DIALECT.identifier_preparer.quote, columns))
