@@ -47,7 +47,7 @@ async def _page(visit: Visit, status: int = 200, **said: object) -> Response:
 def secrets_of(trust: TrustConfig) -> list[str]:
     """Return the files with which the bridge signs in at the trust's LMS and directory."""
     directory = trust.accounts.directory
-    files = (trust.lms.token_file, trust.lms.graphql.client_secret_file, directory.password_file)
+    files = (*trust.lms.named_secret_files, directory.password_file)
     return [str(one) for one in files if one]
 
 
