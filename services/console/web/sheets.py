@@ -1,16 +1,13 @@
 """Responses that download a table as CSV or XLSX. No I/O here."""
 
 from collections.abc import Iterable, Sequence
-from typing import Any, Final, Literal
+from typing import Any, Literal
 
 from starlette.responses import Response
 
-from shared.spreadsheets import FORMULA_PREFIXES, XLSX_MEDIA_TYPE, Sheet, write_csv, write_xlsx
+from shared.spreadsheets import XLSX_MEDIA_TYPE, Sheet, write_csv, write_xlsx
 
 Form = Literal["csv", "xlsx"]
-Table = Sheet
-DANGEROUS: Final = FORMULA_PREFIXES
-lines = write_csv
 
 
 def attached(name: str) -> dict[str, str]:

@@ -1,6 +1,5 @@
 """What every page is made with: who visits, whether they may, the form they sent, and the frame around the answer."""
 
-import asyncio
 import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -101,8 +100,8 @@ class Visit:
     request: Request
     session: Session | None
     form: Mapping[str, str] = field(default_factory=dict)
-    sent: tuple[str, bytes] = ("", b"")
-    """The content type and the bytes of a form with a file."""
+    files: Mapping[str, uploads.Upload] = field(default_factory=dict)
+    """The uploaded files, by field name."""
     fresh: str = ""
     """Value for the cookie that guards the sign-in's form, when it has none yet."""
 
@@ -196,7 +195,7 @@ def endpoint(site: Site, method: str, path: str, page: Page) -> Callable[[Reques
                 return _to_sign_in(request)
             _check_right(visit, wanted)
             if method == "POST":
-                visit.form, visit.sent = await _form(request)
+                visit.form, visit.files = await _form(request)
                 _check_form(visit)
             with use_credential(SIGN_IN):
                 return await page(visit)
@@ -229,8 +228,8 @@ def _to_sign_in(request: Request) -> Response:
     return RedirectResponse(f"/sign-in?{urlencode({'next': path})}", 303)
 
 
-async def _form(request: Request) -> tuple[dict[str, str], tuple[str, bytes]]:
-    """Return a form's fields, and itself as the browser sent it where it holds a file. Raises PageError."""
+async def _form(request: Request) -> tuple[dict[str, str], dict[str, uploads.Upload]]:
+    """Return a form's fields and its files. Raises PageError."""
     kind = request.headers.get("content-type", "")
     with_file = kind.partition(";")[0] == "multipart/form-data"
     if not with_file and kind.partition(";")[0] != "application/x-www-form-urlencoded":
@@ -242,9 +241,10 @@ async def _form(request: Request) -> tuple[dict[str, str], tuple[str, bytes]]:
         body += chunk
         if len(body) > longest:
             raise PageError(413, "The form is too large.")
+    files: dict[str, uploads.Upload] = {}
     try:
         if with_file:
-            said = await asyncio.to_thread(uploads.fields_of, kind, bytes(body), files=not whole_file)
+            said, files = await uploads.parse_form(kind, bytes(body), decode_files=not whole_file)
         else:
             said = dict(parse_qsl(body.decode("utf-8"), keep_blank_values=True, max_num_fields=MOST_FIELDS))
     except NotTextError:
@@ -256,7 +256,7 @@ async def _form(request: Request) -> tuple[dict[str, str], tuple[str, bytes]]:
         raise PageError(400, "The form cannot be read.") from None
     if any("\0" in value for value in said.values()):
         raise PageError(400, "The form holds something that cannot be stored.")
-    return said, (kind, bytes(body)) if with_file else ("", b"")
+    return said, files
 
 
 def _check_form(visit: Visit) -> None:

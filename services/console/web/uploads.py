@@ -1,49 +1,63 @@
-"""Forms with a file in them, as browsers send them (RFC 7578). No I/O here."""
+"""Reads forms that contain a file, with Starlette's parser. Uploads hold personal data, so they stay in memory."""
 
-from email.parser import BytesParser
-from email.policy import HTTP
+import asyncio
+from collections.abc import AsyncGenerator
+from dataclasses import dataclass
 from typing import Final
+
+from starlette.datastructures import Headers
+from starlette.formparsers import MultiPartException, MultiPartParser
 
 from shared.saved.text import text_of
 
 LONGEST: Final = 1024 * 1024
-"""Bytes of a form with a file that a page reads itself."""
+"""Maximum bytes of a form whose file is read as text."""
 LONGEST_FILE: Final = 16 * 1024 * 1024 + 10_000
-"""Bytes of a form with a file that is handed on."""
-MOST_FIELDS: Final = 20
+"""Maximum bytes of a form whose file is passed on unchanged."""
+MAX_FIELDS: Final = 20
 
 
-def fields_of(content_type: str, body: bytes, *, files: bool = True) -> dict[str, str]:
-    """Return the fields of a form, files as text. Raises NotTextError for a file that is none, ValueError for no form.
+@dataclass(frozen=True, slots=True)
+class Upload:
+    """A file as the browser sent it. Name and content are empty if no file was chosen."""
 
-    A file may be in any encoding that editors save text in; the other fields are in the page's, which is UTF-8.
-    ``files``: whether files are read; a page that takes them as they are asks ``file_of``.
+    name: str = ""
+    content: bytes = b""
+
+
+async def parse_form(
+    content_type: str, body: bytes, *, decode_files: bool = True
+) -> tuple[dict[str, str], dict[str, Upload]]:
+    """Return the fields of a multipart form, and its files by field name. The caller limits the size of ``body``.
+
+    With ``decode_files``, a file's field holds its text, from any encoding that editors save in; otherwise it is empty.
+    Raises NotTextError for a file that cannot be decoded, and ValueError for a malformed form.
     """
-    message = BytesParser(policy=HTTP).parsebytes(
-        b"Content-Type: " + content_type.encode("latin-1") + b"\r\n\r\n" + body
-    )
-    parts = list(message.iter_parts()) if message.is_multipart() else []
-    if not parts or len(parts) > MOST_FIELDS:
-        raise ValueError("not a form")
-    found = {}
-    for part in parts:
-        name = part.get_param("name", header="content-disposition")
-        payload = part.get_payload(decode=True)
-        if isinstance(name, str) and isinstance(payload, bytes):
-            is_file = part.get_filename() is not None
-            found[name] = "" if is_file and not files else text_of(payload) if is_file else payload.decode()
-    if len(found) != len(parts):
-        raise ValueError("not a form")
-    return found
 
+    async def stream_body() -> AsyncGenerator[bytes, None]:
+        yield body
 
-def file_of(content_type: str, body: bytes, field: str) -> tuple[str, bytes]:
-    """Return the name and the bytes of a form's file, untouched; both are empty where none was chosen."""
-    message = BytesParser(policy=HTTP).parsebytes(
-        b"Content-Type: " + content_type.encode("latin-1") + b"\r\n\r\n" + body
+    headers = Headers({"content-type": content_type})
+    parser = MultiPartParser(
+        headers, stream_body(), max_files=MAX_FIELDS, max_fields=MAX_FIELDS, max_part_size=len(body)
     )
-    for part in message.iter_parts() if message.is_multipart() else ():
-        if part.get_param("name", header="content-disposition") == field and (name := part.get_filename()):
-            payload = part.get_payload(decode=True)
-            return name.replace("\\", "/").rpartition("/")[2], payload if isinstance(payload, bytes) else b""
-    return "", b""
+    parser.spool_max_size = len(body)  # Starlette would move a larger file to disk
+    try:
+        form = await parser.parse()
+    except MultiPartException:
+        raise ValueError("malformed form") from None
+    fields, files = {}, {}
+    try:
+        if not 0 < len(form) == len(form.multi_items()) <= MAX_FIELDS:
+            raise ValueError("the form has no fields, too many, or one field twice")
+        for name, value in form.items():
+            if isinstance(value, str):
+                fields[name] = value
+                continue
+            content = await value.read()
+            fields[name] = await asyncio.to_thread(text_of, content) if decode_files else ""
+            if value.filename:
+                files[name] = Upload(value.filename.replace("\\", "/").rpartition("/")[2], content)
+    finally:
+        await form.close()
+    return fields, files

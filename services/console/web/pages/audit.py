@@ -11,9 +11,10 @@ from services.console import trail
 from services.console.trail import Asked, Place
 from services.console.web.days import SAY_DAY, typed_day
 from services.console.web.doing import handles
-from services.console.web.sheets import attached, lines
+from services.console.web.sheets import attached
 from services.console.web.site import Visit
 from shared.clock import LONDON
+from shared.spreadsheets import write_csv
 
 PAGE: Final = 50
 COLUMNS: Final = (
@@ -68,9 +69,9 @@ async def download(visit: Visit) -> Response:
     await visit.site.sessions.write_down(visit.vpd, visit.caller.who, "downloaded", subject="audit")
 
     async def written() -> AsyncIterator[str]:
-        yield lines([COLUMNS])
+        yield write_csv([COLUMNS])
         async for rows in trail.everything(visit.site.reader, visit.vpd, asked):
-            yield lines([_row(row) for row in rows])
+            yield write_csv([_row(row) for row in rows])
 
     name = f"audit-{visit.vpd}-{visit.site.clock.today()}.csv"
     return StreamingResponse(written(), media_type="text/csv", headers=attached(name))

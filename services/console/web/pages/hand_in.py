@@ -1,6 +1,5 @@
 """Handing in a file that did not come by itself, such as one that ESR's service desk has sent by mail."""
 
-import asyncio
 from typing import Final
 
 from starlette.responses import RedirectResponse, Response
@@ -25,7 +24,8 @@ async def show(visit: Visit) -> Response:
 
 async def take(visit: Visit) -> Response:
     """Hand the file on to the service that keeps files, as it is."""
-    name, content = await asyncio.to_thread(uploads.file_of, *visit.sent, "file")
+    upload = visit.files.get("file", uploads.Upload())
+    name, content = upload.name, upload.content
     origin, why = told(visit, "origin"), why_of(visit)
     if not content:
         return _page(visit, 422, ("file", "Choose a file that is not empty"))

@@ -1,5 +1,7 @@
 """Mappings on pages: what is in force, a draft that is edited, checked, previewed, applied and undone."""
 
+import asyncio
+import tempfile
 from collections.abc import AsyncIterator, Mapping
 from typing import Any
 
@@ -10,7 +12,7 @@ from hypothesis import strategies as st
 
 from services.console.web.pages.mappings.effects import sentence
 from services.console.web.pages.mappings.lines import FIELDS, form_of, read_form, seal, with_row
-from services.console.web.uploads import fields_of
+from services.console.web.uploads import Upload, parse_form
 from shared.config.mappings import Acceptance, Row, as_json, from_json, from_yaml
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import Web, web
@@ -461,12 +463,20 @@ TEXTS = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="\0"
 def test_a_form_with_files_says_what_was_put_into_it(said: dict[str, str], encoding: str) -> None:
     files = {name: ("f", text.encode(encoding)) for name, text in said.items()}
     request = httpx2.Request("POST", "http://x", files=files)
-    found = fields_of(request.headers["content-type"], request.read())
+    found, _ = asyncio.run(parse_form(request.headers["content-type"], request.read()))
     marked = "" if encoding == "utf-16" else "\ufeff"
     assert found == {name: text.removeprefix(marked) for name, text in said.items()}
 
 
 @pytest.mark.parametrize("body", [b"", b"nothing", b"--x\r\n\r\nno name\r\n--x--\r\n"])
-def test_what_is_no_form_is_refused(body: bytes) -> None:
+async def test_what_is_no_form_is_refused(body: bytes) -> None:
     with pytest.raises(ValueError, match="form"):
-        fields_of("multipart/form-data; boundary=x", body)
+        await parse_form("multipart/form-data; boundary=x", body)
+
+
+async def test_a_large_upload_is_not_written_to_disk(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(tempfile.SpooledTemporaryFile, "rollover", lambda _: pytest.fail("written to disk"))
+    content = bytes(range(256)) * 10_000
+    request = httpx2.Request("POST", "http://x", data={"why": "café"}, files={"file": ("C:\\in\\a.csv", content)})
+    fields, files = await parse_form(request.headers["content-type"], request.read(), decode_files=False)
+    assert (fields, files) == ({"why": "café", "file": ""}, {"file": Upload("a.csv", content)})

@@ -18,9 +18,10 @@ from services.console.web.pages.compliance.asking import (
 )
 from services.console.web.pages.compliance.plot import change, plot
 from services.console.web.reads import ReadError
-from services.console.web.sheets import Form, Table, table_file
+from services.console.web.sheets import Form, table_file
 from services.console.web.site import Page, Visit
 from shared.json_types import Json
+from shared.spreadsheets import Sheet
 
 SHOWN: Final = 15
 """Bars that are there at once, and on a printed page; the others unfold."""
@@ -73,7 +74,7 @@ async def download(visit: Visit) -> Response:
     total = [figures["total"] | {"key": "", "name": "In all"}] if figures["total"] else []
     cells = [[row["name"] or "None", *(row[name] for name in COLUMNS)] for row in (*rows, *total)]
     form: Form = "xlsx" if visit.asked("format") == "xlsx" else "csv"
-    table = Table(f"Compliance {figures['day']}", [BY[asked.by], *COLUMNS.values()], cells)
+    table = Sheet(f"Compliance {figures['day']}", [BY[asked.by], *COLUMNS.values()], cells)
     return table_file(f"compliance-{visit.vpd}-{asked.by}-{figures['day']}", form, table)
 
 

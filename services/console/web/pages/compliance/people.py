@@ -15,8 +15,9 @@ from services.console.web.pages.compliance.asking import (
     asked_of,
     narrowed,
 )
-from services.console.web.sheets import Form, Table, table_file
+from services.console.web.sheets import Form, table_file
 from services.console.web.site import Visit
+from shared.spreadsheets import Sheet
 
 MOST_OF_ALL: Final = 1_000_000
 COLUMNS: Final = {
@@ -52,7 +53,7 @@ async def names(visit: Visit) -> Response:
         visit, "compliance", "people", status=asked.status, reveal="true", limit=str(MOST_OF_ALL), **asked.params
     )
     rows = [[_cell(name, row[name]) for name in COLUMNS] for row in said["rows"]]
-    table = Table(f"{CHOICES[asked.status][:18]} {said['day']}", list(COLUMNS.values()), rows)
+    table = Sheet(f"{CHOICES[asked.status][:18]} {said['day']}", list(COLUMNS.values()), rows)
     return table_file(f"compliance-{visit.vpd}-{asked.status}-{said['day']}", form, table)
 
 

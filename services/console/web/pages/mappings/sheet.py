@@ -8,7 +8,6 @@ from pydantic import ValidationError
 
 from services.console.web.days import SAY_DAY, typed_day
 from services.console.web.pages.mappings.naming import Names, choices, words_for
-from services.console.web.sheets import DANGEROUS
 from shared.codes import LmsCode
 from shared.config.mappings import MappingSet, Row
 from shared.saved.days import MonthFirstDetector
@@ -16,6 +15,7 @@ from shared.saved.headings import Heading, Headings
 from shared.saved.rows import UnreadableFileError
 from shared.saved.spoilt import SPOILT, restore_whole_number
 from shared.saved.tables import Table, Written, open_table
+from shared.spreadsheets import FORMULA_PREFIXES
 
 ID, COMPETENCE, CERTIFICATION, DIRECTION, FIRST, LAST, EXPIRY, PERIOD, NOTE = HEADINGS = (
     "Competence ID", "Competence in ESR", "Certification in the LMS", "Direction", "First day", "Last day",
@@ -158,7 +158,7 @@ def _certifications(names: Names) -> list[tuple[str, str]]:
 
 def _cell(line: Sequence[str], column: int | None) -> str:
     text = line[column].strip() if column is not None and column < len(line) else ""
-    return text[1:] if text.startswith("'") and text[1:].startswith(DANGEROUS) else text
+    return text[1:] if text.startswith("'") and text[1:].startswith(FORMULA_PREFIXES) else text
 
 
 def _plain(text: str) -> str:

@@ -12,9 +12,10 @@ from services.console.web.pages.mappings.draft import CHANGED, current, keep
 from services.console.web.pages.mappings.lines import seal
 from services.console.web.pages.mappings.naming import choices, names
 from services.console.web.reads import RefusedError
-from services.console.web.sheets import Form, Table, table_file
+from services.console.web.sheets import Form, table_file
 from services.console.web.site import Visit
 from shared.config.mappings import as_json, from_json
+from shared.spreadsheets import Sheet
 
 MAX_NOTE_CHARACTERS: Final = 500
 
@@ -43,13 +44,13 @@ async def download(visit: Visit) -> Response:
         lists[sheet.CERTIFICATION] = f"=Certifications!$A$2:$A${len(there) + 1}"
     rows = sheet.rows_of(from_json(content), called, proposal["competences"])
     form: Form = "csv" if visit.asked("format") == "csv" else "xlsx"
-    mappings = Table("Mappings", sheet.HEADINGS, rows, lists)
-    return table_file(f"mappings-{visit.vpd}", form, mappings, Table("Certifications", ["Certification"], there))
+    mappings = Sheet("Mappings", sheet.HEADINGS, rows, lists)
+    return table_file(f"mappings-{visit.vpd}", form, mappings, Sheet("Certifications", ["Certification"], there))
 
 
 async def take(visit: Visit) -> Response:
     """Make a spreadsheet the draft, and go on to whom it would change; or to the draft, to show warnings."""
-    _, file = uploads.file_of(*visit.sent, "file")
+    file = visit.files.get("file", uploads.Upload()).content
     content, _ = await current(visit)
     if not file.strip():
         return await _page(visit, 422, ("file", "Choose the spreadsheet"))
