@@ -9,7 +9,7 @@ from typing import Any
 from rich.console import Console
 
 from esrbridge.embedded import Bridge, open_bridge
-from esrbridge.folder import CONFIG, NOW, alone, clock_at, log_file
+from esrbridge.folder import CONFIG, NOW, STATE, alone, clock_at, log_file
 from esrbridge.lms import embedded_site
 from esrbridge.notifications import create_notice_desk
 from esrbridge.progress import progress_bars
@@ -21,7 +21,7 @@ from shared.clock import Clock
 from shared.config import load_config
 from shared.settings.secrets import prove_secrets
 
-__all__ = ["CONFIG", "NOW", "clock_at", "log_file", "run_once", "with_bridge"]
+__all__ = ["CONFIG", "NOW", "STATE", "clock_at", "log_file", "run_once", "with_bridge"]
 
 
 async def run_once(folder: Path, now: datetime | None, screen: Console, *, bars: bool) -> dict[str, Any]:

@@ -196,6 +196,13 @@ def to_ranges(fates: Iterable[LineFate]) -> list[Range]:
     return ranges
 
 
+def from_ranges(ranges: Iterable[Range]) -> Iterator[LineFate]:
+    """Expand the result of ``to_ranges``. Raises ValueError for an outcome that this release does not know."""
+    for first, last, fate, revision in ranges:
+        for line in range(first, last + 1):
+            yield LineFate(line, Fate(fate), revision)
+
+
 def summary(counts: Counter[Fate]) -> dict[str, int]:
     """Sum fates by group: every group of the accounting identity, zero when it did not occur."""
     sums = dict.fromkeys(GROUPS[1:], 0)

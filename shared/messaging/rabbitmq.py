@@ -19,9 +19,9 @@ from shared.messaging.rabbit_former import Former
 from shared.messaging.rabbit_link import Links, talk
 from shared.messaging.rabbit_publisher import Publisher
 from shared.messaging.rabbit_subscription import RabbitSubscription
-from shared.messaging.topology import Topology
+from shared.messaging.topology import DEAD, DEAD_LENGTH, DELIVERY_LIMIT, Topology
 
-__all__ = ["RabbitBroker", "RabbitSubscription"]
+__all__ = ["DEAD", "DEAD_LENGTH", "DELIVERY_LIMIT", "RabbitBroker", "RabbitSubscription"]
 
 LANES: Final = 2
 """Channels for publishing. RabbitMQ routes what comes over one channel in one process, so whoever publishes several

@@ -23,9 +23,9 @@ from shared.service.at_work import AtWork
 from shared.service.component import Build, Component, Context
 from shared.service.loops import Loops
 from shared.service.public_port import PublicPortMiddleware, create_public_filter
-from shared.service.server import Server
-from shared.service.settings import Settings, load_settings
+from shared.service.server import bind_ports
 from shared.service.web import Waking, make_face
+from shared.settings.environment import Settings, load_settings
 from shared.settings.first import refuse_the_hopeless
 from shared.settings.follower import FileFollower, Fixed
 from shared.telemetry import configure_logging
@@ -49,11 +49,11 @@ def serve(name: str, build: Build) -> None:
         TRACER.begin(name, settings.tracing)
         refuse_the_hopeless(settings)
         app = make_app(name, build, settings)
+        server = uvicorn.Server(uvicorn.Config(app, log_config=None, access_log=False))
+        with bind_ports(settings.host, filter(None, (settings.port, settings.public_port))) as sockets:
+            server.run(sockets)
     except ConfigurationError as error:
         raise SystemExit(str(error)) from error
-    config = uvicorn.Config(app, host=settings.host, port=settings.port, log_config=None, access_log=False)
-    server = Server(config, settings.public_port)
-    server.run()
     if not server.started:
         raise SystemExit(f"{name} did not start; the log says why")
 

@@ -1,1 +1,16 @@
-"""The settings in force: taken from files, kept in the database, and the same for every process at one moment."""
+"""Process settings from the environment, and the active ``bridge.yaml`` that all processes share via the database."""
+
+from importlib import import_module
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from shared.settings.environment import Settings, load_settings
+
+__all__ = ["Settings", "load_settings"]
+
+
+def __getattr__(name: str) -> object:
+    # Imported on first use, because commands on a folder need this package but not pydantic-settings.
+    if name in __all__:
+        return getattr(import_module("shared.settings.environment"), name)
+    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -5,8 +5,8 @@ import asyncio
 from shared.config.reading import read_settings, sentence_of
 from shared.db.engine import make_engine
 from shared.errors import ConfigurationError
-from shared.service.settings import Settings
 from shared.settings import store
+from shared.settings.environment import Settings
 from shared.settings.parts import CONSOLE, parts_of
 from shared.transient import is_transient
 

@@ -12,7 +12,7 @@ from services.ingest.main import SENDER_ROUTES
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.releases import SERVICES
-from shared.service.server import Server
+from shared.service.server import bind_ports
 from tests.service.harness import TOKEN, bearer, running
 from tests.service.ingest.test_completions_api import item
 from tests.service.test_service_apis import api_routes
@@ -98,8 +98,13 @@ async def test_tokens_are_rotated_without_a_restart_and_a_broken_one_stops_no_ot
 async def test_the_public_port_serves_only_sender_routes_and_pages(start, service):
     port, public_port = free_ports(2)
     async with start(service, public_port=public_port) as started:
-        server = Server(uvicorn.Config(started.app, port=port, lifespan="off", log_config=None), public_port)
-        serving = asyncio.create_task(server.serve())
+        server = uvicorn.Server(uvicorn.Config(started.app, lifespan="off", log_config=None))
+
+        async def serve():
+            with bind_ports("127.0.0.1", [port, public_port]) as sockets:
+                await server.serve(sockets)
+
+        serving = asyncio.create_task(serve())
         try:
             async with httpx2.AsyncClient(base_url=f"http://127.0.0.1:{public_port}", trust_env=False) as client:
                 await eventually(lambda: client.get("/health/serving"), bool, ignoring=httpx2.ConnectError)

@@ -1,4 +1,4 @@
-"""What others can have written against release 0.1.0 is still there, moved or not: see docs/compatibility.md."""
+"""Python names that a release offered can still be imported: see docs/compatibility.md."""
 
 import json
 from importlib import import_module
@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-RELEASED = json.loads(Path(__file__).with_name("released_0_1_0.json").read_text("utf-8"))
-"""The public names of each promised module in release 0.1.0; none where only the module itself is promised."""
+RELEASED = json.loads(Path(__file__).with_name("released_names.json").read_text("utf-8"))
+"""The names that each module has offered in any release; empty where only the module itself is promised."""
 
 
 @pytest.mark.parametrize("module", sorted(RELEASED))

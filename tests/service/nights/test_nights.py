@@ -390,7 +390,12 @@ async def test_a_step_that_fails_is_tried_again_ever_later_and_shows_as_late(
             tried.append(minutes)
     assert tried == [0, 1, 3, 7, 15, 31]
     assert rig.nights.waiting == {"evening 999": "STORAGE_UNAVAILABLE"}
-    assert rig.work.metrics.late_steps.labels("people", "evening", VPD)._value.get() == 1
+    assert (
+        rig.work.metrics.registry.get_sample_value(
+            "esrbridge_late_steps", {"service": "people", "step": "evening", "vpd": VPD}
+        )
+        == 1
+    )
     async with rig.work.engine.connect() as connection:
         (late,) = await rig.nights.book.late(connection, VPD)
     assert (late["step"], late["state"], late["late"], late["code"]) == (
@@ -404,7 +409,12 @@ async def test_a_step_that_fails_is_tried_again_ever_later_and_shows_as_late(
     clock.set(at("2026-03-02T19:10"))
     assert await rig.to_the_end() == 1
     assert rig.nights.waiting == {}
-    assert rig.work.metrics.late_steps.labels("people", "evening", VPD)._value.get() == 0
+    assert (
+        rig.work.metrics.registry.get_sample_value(
+            "esrbridge_late_steps", {"service": "people", "step": "evening", "vpd": VPD}
+        )
+        == 0
+    )
     (done, _) = await rig.rows()
     assert (done.state, done.code, done.late, done.attempts) == ("done", "", True, 7)
 

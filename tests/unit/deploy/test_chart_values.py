@@ -14,7 +14,7 @@ from services.console.limits import Limits
 from shared.config import load_config
 from shared.db.engine import make_engine
 from shared.db.releases import SERVICES
-from shared.service.settings import Settings, load_settings
+from shared.settings.environment import Settings, load_settings
 from tests.unit.deploy.chart import CHART, EVERYTHING, HELM, ROOT, VALUES, of_kind, pods, rendered, selects
 
 OF_THE_CHART = {"database_url", "broker_url", "api_token", "config", "files", "archive", "port", "public_port"}

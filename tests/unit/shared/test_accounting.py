@@ -16,6 +16,7 @@ from shared.accounting import (
     LineFate,
     block_of,
     by_block,
+    from_ranges,
     summary,
     to_ranges,
 )
@@ -120,6 +121,7 @@ def test_a_revision_never_overflows_its_byte() -> None:
 def test_neighbours_that_agree_travel_as_one_range() -> None:
     fates = [LineFate(line, Fate.APPLIED, 1) for line in (3, 1, 2, 5)]
     assert to_ranges(fates) == [(1, 3, Fate.APPLIED, 1), (5, 5, Fate.APPLIED, 1)]
+    assert set(from_ranges(to_ranges(fates))) == set(fates)
 
 
 def test_neighbours_of_another_revision_travel_apart() -> None:

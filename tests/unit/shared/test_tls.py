@@ -8,7 +8,7 @@ import pytest
 from shared.errors import ConfigurationError
 from shared.messaging.rabbit_link import _add_authorities
 from shared.network import tls
-from shared.service.settings import load_settings
+from shared.settings.environment import load_settings
 from tests.integration.transport.servers import make_authority
 
 

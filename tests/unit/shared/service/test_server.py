@@ -1,27 +1,25 @@
-"""The HTTP server rests, and ends at once when it is told to."""
+"""Binding a service's ports."""
 
-import asyncio
-import signal
+import socket
 
-import uvicorn
+import pytest
 
-from shared.service import server
-from shared.service.server import Server
-from tests.support.waiting import TIMEOUT_SECONDS
+from shared.errors import ConfigurationError
+from shared.service.server import bind_ports
 
 
-async def test_a_signal_wakes_the_server(monkeypatch) -> None:
-    monkeypatch.setattr(server, "LOOK_SECONDS", 600.0)
-    one = Server(uvicorn.Config(lambda: None))
-    serving = asyncio.create_task(one.main_loop())
-    assert not (await asyncio.wait([serving], timeout=0.05))[0]
-    one.handle_exit(signal.SIGTERM, None)
-    async with asyncio.timeout(TIMEOUT_SECONDS):
-        await serving
+def test_bound_ports_refuse_connections_until_the_server_listens():
+    with bind_ports("127.0.0.1", [0, 0]) as sockets:
+        assert len(sockets) == 2
+        with pytest.raises(ConnectionRefusedError):
+            socket.create_connection(sockets[1].getsockname())
 
 
-async def test_a_signal_that_comes_before_it_serves_is_not_forgotten() -> None:
-    one = Server(uvicorn.Config(lambda: None))
-    one.handle_exit(signal.SIGTERM, None)
-    async with asyncio.timeout(TIMEOUT_SECONDS):
-        await one.main_loop()
+def test_a_port_in_use_is_reported_with_the_settings_to_check():
+    with socket.create_server(("127.0.0.1", 0)) as other:
+        port = other.getsockname()[1]
+        with (
+            pytest.raises(ConfigurationError, match=f"port {port}: Address already in use.*ESRBRIDGE_PORT"),
+            bind_ports("127.0.0.1", [0, port]),
+        ):
+            pass

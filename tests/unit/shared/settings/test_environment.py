@@ -9,7 +9,7 @@ import pytest
 
 from shared.clock import FixedClock, SystemClock
 from shared.errors import ConfigurationError
-from shared.service.settings import Settings, load_settings
+from shared.settings.environment import Settings, load_settings
 
 PASSWORD = "canary-password-4711"
 GOOD = {
