@@ -7,10 +7,12 @@ import httpx2
 
 from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
-from services.outbound.lms.site import Records, Site, make_site
+from services.outbound.lms.site import Site, make_site
 from shared.clock import Clock
 from shared.config import TrustConfig
 from shared.config.secret_file import secret
+from shared.lms.contexts import Records
+from shared.lms.products.sandbox.product import SandboxApiDriver
 from shared.lms.products.sandbox.writer import SandboxDriver
 
 IN_PROCESS: Final = "in-process:"
@@ -24,7 +26,7 @@ _TOKEN: Final = "in-process"  # noqa: S105 - both ends are this process
 
 async def embedded_site(trust: TrustConfig, files: Path, clock: Clock, records: Records) -> Site:
     """Return the drivers of a trust; like ``make_site``, and ``in-process:`` addresses besides."""
-    if trust.lms.drivers != {"sandbox"} or not trust.lms.url.startswith(IN_PROCESS):
+    if trust.lms.drivers != {SandboxApiDriver.name} or not trust.lms.url.startswith(IN_PROCESS):
         return await make_site(trust, files, clock, records)
     state = files / trust.lms.url.removeprefix(IN_PROCESS)
     door = Door(

@@ -16,9 +16,7 @@ from shared.esr.faults import FileCode
 from shared.esr.specification.layout import SEQUENCE_SPAN
 
 BY_REQUEST: Final = "api-"
-FROM_MOODLE: Final = "moodle-"
-FROM_TOTARA: Final = f"{BY_REQUEST}totara-"
-"""How the names of files begin that came by HTTP, and of those that were read from Moodle and Totara."""
+"""The start of the names of files that came by HTTP."""
 
 _NUMBERED: Final = re.compile(r" \([0-9]+\)(?=(?:\.[^.]*)?$)")
 

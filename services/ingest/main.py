@@ -19,9 +19,7 @@ from services.ingest.esr.files import EsrFiles
 from services.ingest.handlers import QUEUE, Accountant
 from services.ingest.lms.api import add_completion_routes
 from services.ingest.lms.files import LmsFiles
-from services.ingest.moodle import completions, listing
-from services.ingest.moodle.completions import MoodleReader
-from services.ingest.moodle.listing import CompetencyReader
+from services.ingest.lms.readers import FeedPoller
 from services.ingest.non_staff.api import add_non_staff_route
 from services.ingest.non_staff.files import NonStaffFiles
 from services.ingest.person_file import HELD
@@ -30,11 +28,10 @@ from services.ingest.source import Source
 from services.ingest.splitting import lost_letters, stalled
 from services.ingest.splitting.files import Splitter
 from services.ingest.telling import TELLERS
-from services.ingest.totara import standings
-from services.ingest.totara.standings import TotaraReader
 from services.ingest.towards_esr.answers import Answers
 from services.ingest.towards_esr.requests import Requests
 from shared.lms.files.profile import completions_profile
+from shared.lms.registry import list_feeds
 from shared.messaging.consumer import Consumer
 from shared.nights import runner
 from shared.nights.runner import Nights
@@ -70,9 +67,7 @@ def build(context: Context) -> Component:
         others = {name: completions_profile(profile) for name, profile in trust.lms.file_profiles.items()}
         sources[trust.vpd, "lms"] = LmsFiles(completions_profile(trust.lms.completions_profile), trust.vpd, others)
         sources[trust.vpd, "trust"] = NonStaffFiles()
-    moodle = MoodleReader(work, trusts, archive.path)
-    competencies = CompetencyReader(work, trusts)
-    totara = TotaraReader(work, trusts, archive.path)
+    pollers = [FeedPoller(work, trusts, archive.path, feed) for feed in list_feeds()]
     door = Door(work, sources, context.files, archive, context.settle_seconds)
     collector = Collector(work, context.config, context.files, context.settle_seconds, door.would_lose)
     lost = Regain(work, sources, context.files, archive)
@@ -110,9 +105,7 @@ def build(context: Context) -> Component:
         consumers=(Consumer(context.broker, QUEUE, accounts.on_outcomes, work.give_up, lanes=context.lanes),),
         jobs=(
             Job(JOB, collector.run, lambda: collector.waiting),
-            Job(completions.JOB, moodle.run, lambda: moodle.waiting),
-            Job(listing.JOB, competencies.run, lambda: competencies.waiting),
-            Job(standings.JOB, totara.run, lambda: totara.waiting),
+            *(Job(poller.name, poller.run, poller.get_waiting) for poller in pollers),
             Job("door", restored.precede(door.run)),
             Job(reingest.JOB, restored.run, lambda: restored.waiting, seldom=True),
             Job(regain.JOB, lost.run, lambda: lost.waiting, seldom=True),

@@ -18,7 +18,7 @@ from sqlalchemy import (
 )
 from sqlalchemy.dialects.postgresql import JSONB
 
-from services.ingest.domain import BY_REQUEST, FROM_MOODLE
+from services.ingest.lms.file_names import OWN_PREFIXES
 from shared.accounting import Fate
 from shared.db import tables
 
@@ -36,7 +36,7 @@ UNANSWERED: Final = (
 )
 """SQL condition: the sender of a file has not been told yet what became of it."""
 
-OF_FOLDERS: Final = f"name NOT LIKE '{BY_REQUEST}%' AND name NOT LIKE '{FROM_MOODLE}%'"
+OF_FOLDERS: Final = " AND ".join(f"name NOT LIKE '{prefix}%'" for prefix in OWN_PREFIXES)
 """SQL condition: the bridge has not made the file itself, of what an LMS sent or answered by requests."""
 
 WITH_PARKED_COMPLETIONS: Final = (

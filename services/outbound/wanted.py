@@ -5,8 +5,9 @@ from dataclasses import replace
 from datetime import date, timedelta
 from typing import Final
 
-from shared.config.accounts import AccountPolicy, FieldMapping
+from shared.config.accounts import AccountPolicy
 from shared.events import HierarchyChanged, Job, Person
+from shared.lms.account_settings import FieldMapping
 from shared.lms.writer_port import Account, HierarchyItem, JobAssignment, ProfileField
 
 NO_MAIL_DOMAIN: Final = "no-mail.invalid"

@@ -1,239 +1,188 @@
-"""How a trust's LMS is reached, and which driver does what there: the section ``lms`` of a trust in ``bridge.yaml``."""
+"""The section ``lms`` of a trust in ``bridge.yaml``: how its LMS is reached, and which driver does what.
 
+The driver names and the products' own sections come from ``shared.lms.registry``.
+"""
+
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Annotated, Literal, Self
-from urllib.parse import urlsplit
+from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar
 
-from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
+from pydantic import BaseModel, Field, create_model, model_validator
 
 from shared.config_types.connections import Connection
-from shared.lms.products.moodle.settings import MoodleSettings
+from shared.lms.product import Capability, Driver
+from shared.lms.registry import DEFAULT_DRIVER, PRODUCTS, get_driver, list_drivers, list_feeds
+from shared.lms.settings import Routing, Section, SiteSettings
 
-Driver = Literal[
-    "files",
-    "sandbox",
-    "totara-graphql",
-    "totara-hr-import",
-    "totara-plugin",
-    "totara-completion-upload",
-    "moodle-rest",
-]
+ModelT = TypeVar("ModelT", bound=BaseModel)
 
-Shortname = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9_-]{1,100}$")]
-"""A profile field's short name in the LMS."""
-
-DOES_JOBS = frozenset({"files", "sandbox", "totara-graphql", "totara-hr-import"})
-"""Drivers that send job assignments; Moodle has none."""
-
-_KEEPS_NO_ACCOUNTS = frozenset({"totara-completion-upload", "totara-plugin"})
-
-DOES_LEARNING = frozenset({"totara-plugin", "totara-completion-upload", "files", "sandbox", "moodle-rest"})
-
-_ASKED_OVER_HTTP = frozenset({"sandbox", "totara-graphql", "totara-plugin", "moodle-rest"})
+if TYPE_CHECKING:
+    DriverName = str
+    _ProductSettings = SiteSettings  # so that only a product's own code can use its sections
+else:
+    DriverName = Literal[tuple(driver.name for driver in list_drivers())]
+    _ProductSettings = create_model(
+        "ProductSettings",
+        # Reversed, because pydantic lists the fields of the last base first.
+        __base__=tuple(product.settings for product in reversed(PRODUCTS) if product.settings is not SiteSettings),
+    )
 
 
-class _Section(BaseModel):
-    model_config = ConfigDict(extra="forbid", frozen=True)
-
-
-class GraphqlSettings(_Section):
-    """Totara's external GraphQL API (17 and later): an OAuth2 client bound to a service account."""
-
-    client_id: str = ""
-    client_secret_file: Path | None = None
-    batch: int = Field(default=20, ge=1, le=50)
-    """Mutations in one request, each a document of its own: one document of many mutations can be applied in half."""
-
-
-class HrImportSettings(_Section):
-    """Totara's HR Import by CSV files."""
-
-    connection: Connection = Connection()
-    """Delivers to the site's folder ``.../csv/ready``, and collects its log report. Nothing said: the trust's local
-    folders ``hr-import/ready`` and ``hr-import/reports``, for somebody else to carry."""
-    totara_version: Literal[12, 13, 17] = 17
-    """Version 13 renamed the column of a manager's job assignment."""
-    date_format: Literal["d/m/Y", "Y-m-d", "m/d/Y"] = "d/m/Y"
-    """The site's ``csvdateformat``."""
-    delimiter: Literal[",", ";", "|", ":", "\t"] = ","
-    encoding: Literal["UTF-8", "ISO-8859-1"] = "UTF-8"
-    delete_mode: Literal["suspend", "keep"] = "suspend"
-    """The site's setting for deletions. ``suspend``: column ``deleted`` suspends; ``keep``: column ``suspended``."""
-    columns: tuple[str, ...] = ()
-    """Further columns that the site's source has enabled; they are sent empty, as a missing one refuses the file."""
-    organisation_framework: str = ""
-    """Idnumber of the framework organisations stand in; empty: no ``org.csv`` is sent."""
-    position_framework: str = ""
-    """Idnumber of the framework positions stand in; empty: no ``pos.csv`` is sent."""
-    log: str = ""
-    """Name of the HR Import log report (CSV), ``*`` allowed; empty: none comes."""
-
-
-class CompletionUploadSettings(_Section):
-    """Totara's upload of completion records, by CSV files that somebody submits."""
-
-    connection: Connection = Connection()
-    """Delivers to the folder files are uploaded from. Nothing said: the trust's local folder
-    ``completion-upload/ready``."""
-    rows: int = Field(default=500, ge=1, le=10_000)
-    """Rows of one file. What goes wrong in the product's task, goes wrong for a file."""
-    date_format: Literal["Y-m-d", "Y/m/d", "d/m/Y", "d-m-Y", "d.m.Y", "m/d/Y"] = "Y-m-d"
-    """As chosen on the form."""
-    delimiter: Literal[",", ";", "|", ":", "\t"] = ","
-    encoding: Literal["UTF-8", "ISO-8859-1"] = "UTF-8"
-
-
-class PluginSettings(_Section):
-    """ESR Bridge's plugin in Totara."""
-
-    every_minutes: int = Field(default=60, ge=1)
-    """How often it is asked what changed in people's certifications."""
-
-
-class Routes(_Section):
+class Routes(Section):
     """Which driver does what, where it is not ``lms.driver``."""
 
-    accounts: Driver | None = None
-    jobs: Driver | None = None
+    accounts: DriverName | None = None
+    jobs: DriverName | None = None
     """Job assignments, organisations and positions."""
-    learning: Driver | None = None
+    learning: DriverName | None = None
 
 
-class LmsSettings(_Section):
+class _DriverChoice(Section):
+    driver: DriverName = DEFAULT_DRIVER
+    routes: Routes = Routes()
+
+
+class LmsSettings(_ProductSettings, _DriverChoice):
     """Which learning management system a trust has, and how to reach it."""
 
-    driver: Driver = "files"
-    """``files``: operations are written to the trust's ``to-lms`` folder. ``sandbox``: HTTP to the sandbox LMS."""
-    routes: Routes = Routes()
-    url: str = ""
-    """The site's address, for drivers that speak HTTP."""
-    token_file: Path | None = None
-    """Holds the token of driver ``moodle-rest`` or ``sandbox``; of ``totara-plugin`` where there is no GraphQL API."""
-    time_zone: str = "Europe/London"
-    """The site's time zone. Moodle's service account must share it; Totara's must not, see docs/lms-totara.md."""
-    batch: int | None = Field(default=None, ge=1, le=10_000)
-    """Operations of one round: 5,000 for HR Import, which takes one file a night, else 200."""
-    calls_per_minute: int = Field(default=600, ge=1)
-    """Calls to the site in a minute, over all that this process does there."""
-    timeout_seconds: float = Field(default=30.0, gt=0, le=300)
-    graphql: GraphqlSettings = GraphqlSettings()
-    hr_import: HrImportSettings = HrImportSettings()
-    completion_upload: CompletionUploadSettings = CompletionUploadSettings()
-    plugin: PluginSettings = PluginSettings()
-    moodle: MoodleSettings = MoodleSettings()
     connection: Connection = Connection()
     """Where completion files are collected from, and files for the LMS delivered to."""
     completions_profile: str = "esrbridge-completions"
     """The form of its completion files: a built-in profile, or the path of one relative to ``bridge.yaml``."""
-    file_profiles: dict[str, str] = {}
+    file_profiles: dict[str, str] = Field(default={})
     """Profiles of files whose name is like a pattern (``*`` for anything); the first that fits."""
 
     @model_validator(mode="after")
-    def _can_be_reached(self) -> Self:
-        for driver in sorted(self.drivers & _ASKED_OVER_HTTP):
-            if not self.url:
-                raise ValueError(f"driver '{driver}' needs 'url'")
-        if self.drivers & {"moodle-rest", "totara-graphql", "totara-plugin"} and not _private(self.url):
+    def _validate_drivers(self) -> Self:
+        drivers = self._list_drivers()
+        for driver in drivers:
+            if Capability.NEEDS_URL in driver.capabilities and not self.url:
+                raise ValueError(f"driver '{driver.name}' needs 'url'")
+        if any(Capability.NEEDS_TLS in driver.capabilities for driver in drivers) and not self.has_private_url:
             raise ValueError("'url' must begin with https: what is sent there is personal")
-        if "moodle-rest" in self.drivers and self.token_file is None:
-            raise ValueError("driver 'moodle-rest' needs 'token_file'")
-        if "totara-graphql" in self.drivers and not (self.graphql.client_id and self.graphql.client_secret_file):
-            raise ValueError("driver 'totara-graphql' needs 'graphql.client_id' and 'graphql.client_secret_file'")
-        if "totara-plugin" in self.drivers and self.plugin_secret is None:
-            raise ValueError("driver 'totara-plugin' needs 'graphql.client_id' with its secret, or 'token_file'")
+        for driver in drivers:
+            driver.validate(self)
         return self
 
     @model_validator(mode="after")
-    def _can_be_done(self) -> Self:
-        if self.accounts_driver in _KEEPS_NO_ACCOUNTS:
+    def _validate_routes(self) -> Self:
+        if not _can(self.accounts_driver, Capability.ACCOUNTS):
             raise ValueError(f"driver '{self.accounts_driver}' keeps no accounts; name it in 'routes.learning'")
-        if self.routes.jobs is not None and self.routes.jobs not in DOES_JOBS:
+        if self.routes.jobs is not None and not _can(self.routes.jobs, Capability.JOBS):
             raise ValueError(f"driver '{self.routes.jobs}' has no job assignments")
-        if self.routes.learning is not None and self.routes.learning not in DOES_LEARNING:
+        if self.routes.learning is not None and not _can(self.routes.learning, Capability.LEARNING):
             raise ValueError(f"driver '{self.routes.learning}' does not take completions")
-        if "moodle-rest" in (self.routes.learning, self.learning_driver) and self.moodle.framework is None:
-            raise ValueError("driver 'moodle-rest' takes completions as competency ratings: set 'moodle.framework'")
-        if self.moodle.completions.report and not (self.url and _private(self.url) and self.token_file):
-            raise ValueError("'moodle.completions' needs 'token_file' and a 'url' that begins with https:")
+        for product in PRODUCTS:
+            product.validate(self, self.routing)
         return self
 
     @property
-    def accounts_driver(self) -> Driver:
-        """The driver that owns accounts; beside Totara's plugin that is its API."""
-        return self.routes.accounts or ("totara-graphql" if self.driver == "totara-plugin" else self.driver)
+    def accounts_driver(self) -> str:
+        """The driver of accounts."""
+        return self.routes.accounts or get_driver(self.driver).companion or self.driver
 
     @property
-    def jobs_driver(self) -> Driver | None:
+    def jobs_driver(self) -> str | None:
         """The driver of job assignments and hierarchies, or None where the LMS has none."""
-        own = self.accounts_driver if self.driver == "totara-plugin" else self.driver
-        return self.routes.jobs or (own if own in DOES_JOBS else None)
+        default = self.accounts_driver if get_driver(self.driver).companion else self.driver
+        return self.routes.jobs or (default if _can(default, Capability.JOBS) else None)
+
+    @property
+    def learning_driver(self) -> str:
+        """The driver of completions and evidence. They go to files where ``driver`` does not take them."""
+        is_set_up = get_driver(self.driver).is_set_up_for_learning(self)
+        return self.routes.learning or (self.driver if is_set_up else DEFAULT_DRIVER)
+
+    @property
+    def routing(self) -> Routing:
+        """The driver of each part of the work."""
+        return Routing(self.accounts_driver, self.jobs_driver, self.learning_driver)
+
+    @property
+    def drivers(self) -> set[str]:
+        """The names of all drivers in use."""
+        return self.routing.drivers
+
+    @property
+    def accounts_capabilities(self) -> Capability:
+        """The capabilities of the driver of accounts."""
+        return get_driver(self.accounts_driver).capabilities
+
+    @property
+    def learning_capabilities(self) -> Capability:
+        """The capabilities of the driver of completions and evidence."""
+        return get_driver(self.learning_driver).capabilities
 
     @property
     def imports_accounts(self) -> bool:
-        """Whether accounts are made by an import whose log tells when they are there."""
-        return self.accounts_driver == "totara-hr-import" and bool(self.hr_import.log)
+        """Whether accounts are created by an import whose log reports when they exist."""
+        return get_driver(self.accounts_driver).reports_accounts_later(self)
 
     @property
-    def learning_driver(self) -> Driver:
-        """The driver of completions and evidence; files where ``driver`` does not take them.
-
-        Moodle takes them where there is a competency framework to rate in.
-        """
-        able = self.driver in DOES_LEARNING and (self.driver != "moodle-rest" or self.moodle.framework is not None)
-        return self.routes.learning or (self.driver if able else "files")
+    def rows(self) -> int:
+        """Accounts or jobs in one sync pass."""
+        return self.batch or get_driver(self.accounts_driver).get_batch_size(self)
 
     @property
-    def plugin_secret(self) -> Path | None:
-        """The file with what lets us ask Totara's plugin: the API client's secret, or a token of web services."""
-        return self.graphql.client_secret_file if self.graphql.client_id else self.token_file
+    def learning_rows(self) -> int:
+        """Completions and evidence in one sync pass."""
+        return self.batch or get_driver(self.learning_driver).get_batch_size(self)
 
     @property
     def named_secret_files(self) -> list[Path]:
         """The secret files that the settings name for the site's API, whether or not a driver uses them."""
-        return [path for path in (self.token_file, self.graphql.client_secret_file) if path is not None]
+        return list(_find_paths(self))
 
-    @property
-    def drivers(self) -> set[Driver]:
-        """All drivers in use."""
-        found = {self.accounts_driver, self.jobs_driver, self.learning_driver}
-        return {driver for driver in found if driver is not None}
+    def list_secret_files(self) -> dict[str, Path | None]:
+        """Return the secret files that the trust's drivers and feeds read, by their key under ``lms``."""
+        files = [driver.list_secret_files(self) for driver in self._list_drivers()]
+        files += [feed.list_secret_files(self) for feed in list_feeds() if feed.is_enabled(self, self.routing)]
+        return {key: path for by_key in files for key, path in by_key.items()}
 
-    @property
-    def rows(self) -> int:
-        """Operations of one round."""
-        return self.batch or (5_000 if self.accounts_driver == "totara-hr-import" else 200)
-
-    @property
-    def learning_rows(self) -> int:
-        """Completions and evidence of one round: as many as go into a file where somebody has to submit it."""
-        return self.batch or (
-            self.completion_upload.rows if self.learning_driver == "totara-completion-upload" else 200
-        )
+    def list_connections(self) -> dict[str, Connection]:
+        """Return the file connections in use, by their key under ``lms``."""
+        connections = {"connection": self.connection}
+        for driver in list_drivers():
+            if driver.name in self.drivers:
+                connections |= driver.list_connections(self)
+        return connections
 
     def beside(self, folder: Path) -> Self:
         """Return the settings with relative paths read from ``folder``."""
-        secret = self.graphql.client_secret_file
-        return self.model_copy(
+        return _resolve_paths(self, folder).model_copy(
             update={
-                "token_file": folder / self.token_file if self.token_file else None,
-                "completions_profile": _placed(folder, self.completions_profile),
-                "file_profiles": {name: _placed(folder, profile) for name, profile in self.file_profiles.items()},
-                "graphql": self.graphql.model_copy(update={"client_secret_file": folder / secret if secret else None}),
-                "connection": self.connection.beside(folder),
-                "hr_import": self.hr_import.model_copy(update={"connection": self.hr_import.connection.beside(folder)}),
-                "completion_upload": self.completion_upload.model_copy(
-                    update={"connection": self.completion_upload.connection.beside(folder)}
-                ),
+                "completions_profile": _resolve_profile(folder, self.completions_profile),
+                "file_profiles": {name: _resolve_profile(folder, path) for name, path in self.file_profiles.items()},
             }
         )
 
+    def _list_drivers(self) -> list[Driver[Any]]:
+        return [get_driver(name) for name in sorted(self.drivers)]
 
-def _placed(folder: Path, profile: str) -> str:
-    """Return a profile's built-in name as it is, and a path as one from ``folder``."""
+
+def _can(driver: str, capability: Capability) -> bool:
+    return capability in get_driver(driver).capabilities
+
+
+def _find_paths(section: BaseModel) -> Iterator[Path]:
+    for _, value in section:
+        if isinstance(value, Path):
+            yield value
+        elif isinstance(value, Section):
+            yield from _find_paths(value)
+
+
+def _resolve_paths(section: ModelT, folder: Path) -> ModelT:
+    """Return a section with every path in it, at any depth, read from ``folder``."""
+    resolved: dict[str, object] = {}
+    for name, value in section:
+        if isinstance(value, Path):
+            resolved[name] = folder / value
+        elif isinstance(value, BaseModel):
+            resolved[name] = _resolve_paths(value, folder)
+    return section.model_copy(update=resolved)
+
+
+def _resolve_profile(folder: Path, profile: str) -> str:
+    """Return a built-in profile's name unchanged, and a path as one from ``folder``."""
     return str(folder / profile) if profile.endswith((".yaml", ".yml")) else profile
-
-
-def _private(url: str) -> bool:
-    """Whether nobody else can read what is sent there: over TLS, or on this machine."""
-    address = urlsplit(url)
-    return address.scheme == "https" or address.hostname in ("127.0.0.1", "::1", "localhost")

@@ -76,22 +76,15 @@ def _uses(trust: TrustConfig) -> Iterator[Use]:
 
 
 def _connections(trust: TrustConfig) -> Iterator[tuple[str, Connection]]:
-    lms = trust.lms
     yield "esr", trust.esr
-    yield "lms.connection", lms.connection
-    if "totara-hr-import" in lms.drivers:
-        yield "lms.hr_import.connection", lms.hr_import.connection
-    if "totara-completion-upload" in lms.drivers:
-        yield "lms.completion_upload.connection", lms.completion_upload.connection
+    for key, connection in trust.lms.list_connections().items():
+        yield f"lms.{key}", connection
 
 
 def _files(trust: TrustConfig) -> Iterator[tuple[str, Path | None]]:
-    lms, directory = trust.lms, trust.accounts.directory
-    by_plugin = "totara-plugin" in lms.drivers
-    if "totara-graphql" in lms.drivers or (by_plugin and lms.graphql.client_id):
-        yield "lms.graphql.client_secret_file", lms.graphql.client_secret_file
-    elif by_plugin or lms.drivers & {"moodle-rest", "sandbox"} or lms.moodle.completions.report:
-        yield "lms.token_file", lms.token_file
+    directory = trust.accounts.directory
+    for key, path in trust.lms.list_secret_files().items():
+        yield f"lms.{key}", path
     for number, place in enumerate(trust.notify):
         yield f"notify.{number}.address_file", place.address_file
         yield f"notify.{number}.secret_file", place.secret_file

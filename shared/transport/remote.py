@@ -4,10 +4,8 @@ from contextlib import AbstractAsyncContextManager
 from importlib import import_module
 from typing import Final
 
-from shared.config import BridgeConfig
 from shared.config_types.connections import Connection
 from shared.transport.port import Remote, Session
-from shared.transport.rounds import Line
 
 _MADE_BY: Final = {
     "folder": ("shared.transport.folder", "FolderRemote"),
@@ -15,16 +13,6 @@ _MADE_BY: Final = {
     "sftp": ("shared.transport.sftp", "SftpRemote"),
 }
 """By name: loading an SSH library takes half a second, which only those spend who use it."""
-
-
-def connections(config: BridgeConfig) -> dict[Line, Connection]:
-    """Return every connection there is: of a trust's ESR folders (``esr``) and of its LMS folders (``lms``)."""
-    return {
-        Line(trust.vpd, folder, connection.address): connection
-        for trust in config.trusts
-        for folder, connection in (("esr", trust.esr), ("lms", trust.lms.connection))
-        if connection.remote
-    }
 
 
 class LaterRemote:

@@ -23,6 +23,7 @@ from shared import events
 from shared.config import TrustConfig
 from shared.db.facts import FactStore
 from shared.db.unit import Unit, Work
+from shared.lms.product import Capability
 
 PATIENCE: Final = timedelta(days=2)
 """How long after a file was written a report may lack it: somebody submits it, and then it waits for the LMS's cron."""
@@ -45,7 +46,7 @@ class Uploads:
         self._work = work
         self._deriver = deriver
         self._facts = FactStore(people.SCHEMA)
-        self._vpds = {trust.vpd for trust in trusts if trust.lms.learning_driver == "totara-completion-upload"}
+        self._vpds = {trust.vpd for trust in trusts if Capability.MANUAL_UPLOAD in trust.lms.learning_capabilities}
 
     async def on_events(self, unit: Unit, heard: Sequence[events.Event]) -> None:
         """Note what was written into files, and whose LMS has told something since."""

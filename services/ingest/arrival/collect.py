@@ -14,13 +14,14 @@ import structlog
 
 from services.ingest.arrival import collected
 from shared.config import BridgeConfig
+from shared.config.remote_connections import connections
 from shared.config_types.connections import Connection
 from shared.db.unit import Work
 from shared.errors import TransportFolderError, TransportUnavailableError
 from shared.transport.local import Landing, clear_unfinished
 from shared.transport.names import wanted_by
 from shared.transport.port import Entry, Session
-from shared.transport.remote import LaterRemote, connections
+from shared.transport.remote import LaterRemote
 from shared.transport.rounds import Done, Line, Pace, Rounds
 
 JOB: Final = "collect"

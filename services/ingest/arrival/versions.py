@@ -12,7 +12,7 @@ from typing import Final
 from sqlalchemy import or_, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.domain import BY_REQUEST, FROM_MOODLE
+from services.ingest.lms.file_names import OWN_PREFIXES
 from services.ingest.schema import FILES
 from services.ingest.store import AnyRow, Arrival
 from shared.esr.faults import FileCode
@@ -26,7 +26,7 @@ _FAILED: Final = frozenset({"quarantined", "refused", "discarded"})
 
 async def named(connection: AsyncConnection, arrival: Arrival) -> Arrival:
     """Return an arrival under the name it is to have: its own, that of a version that is known, or the next one's."""
-    if arrival.origin not in KEPT or arrival.name.startswith((BY_REQUEST, FROM_MOODLE)):
+    if arrival.origin not in KEPT or arrival.name.startswith(OWN_PREFIXES):
         return arrival
     versions = await _versions(connection, arrival)
     known = [one for one in versions if one.sha256 == arrival.sha256]

@@ -60,7 +60,7 @@ class Batch:
 
 
 def file_name(receipt: str) -> str:
-    """Return the name of the file that a receipt stands for; see ``lms_files.API_NAME``."""
+    """Return the name of the file that a receipt stands for; see ``file_names.COMPLETIONS_NAME``."""
     return f"{BY_REQUEST}{receipt}.csv"
 
 

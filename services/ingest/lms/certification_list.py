@@ -15,9 +15,13 @@ NO_CAUSE: Final = Cause("", "", 0)
 
 
 async def tell_changed(unit: Unit, vpd: str, items: Iterable[Mapping[str, Any]]) -> None:
-    """Tell of the certifications that the plugin lists, where they are not as they were."""
-    listed = [msgspec.convert(dict(item), ListedCertification) for item in items]
-    content = msgspec.to_builtins(listed)
+    """Publish the list of certifications, given as JSON objects, if it has changed."""
+    await publish_if_changed(unit, vpd, [msgspec.convert(dict(item), ListedCertification) for item in items])
+
+
+async def publish_if_changed(unit: Unit, vpd: str, listed: Sequence[ListedCertification]) -> None:
+    """Publish the list of certifications if it differs from the last one published."""
+    content = msgspec.to_builtins(list(listed))
     before = await _told(unit, vpd)
     if before is not None and before[1] == content:
         return

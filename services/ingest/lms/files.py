@@ -1,14 +1,14 @@
 """Completion files and certification reports of the LMS as a source of records, by the trust's profiles."""
 
-import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Final
 
-from services.ingest.domain import FROM_TOTARA, first_name
 from services.ingest.domain import LMS as STREAM
+from services.ingest.domain import first_name
+from services.ingest.lms import file_names
 from services.ingest.source import Checked, Line, Mention, Place, Report, RowKey
 from shared.accounting import Fate
 from shared.lms.files import (
@@ -21,14 +21,6 @@ from shared.lms.files import (
     standings_profile,
 )
 from shared.messaging.topology import LMS
-
-API_NAME: Final = re.compile(r"(?:api|moodle)-[0-9a-f]{32}\.csv")
-"""Names of the files that we write ourselves: what came by HTTP, and what was read from Moodle.
-
-They are always in our own form, whatever the trust's LMS exports."""
-
-STANDINGS_NAME: Final = re.compile(rf"{FROM_TOTARA}(full-|history-|)[0-9a-f]{{32}}\.csv")
-"""Names of the files in which we write what the plugin in Totara tells: everything, earlier completions, changes."""
 
 LONGEST_KEY: Final = 2_000
 """Bytes of what a row of a report is about: what an index of the database can hold. Longer ones are sent each time."""
@@ -61,9 +53,9 @@ class LmsFiles:
     def report(self, name: str) -> Report | None:
         """Return what report a file is. Its profile's name tells: a profile that is renamed tells everything anew."""
         profile = self._profile_of(name)
-        if found := STANDINGS_NAME.fullmatch(name):
-            past = found[1] == "history-"
-            return Report(f"{profile.name}-history" if past else profile.name, current=found[1] == "full-")
+        if found := file_names.STATUSES_NAME.fullmatch(name):
+            past = found[1] == file_names.HISTORY
+            return Report(f"{profile.name}-history" if past else profile.name, current=found[1] == file_names.FULL)
         return Report(profile.name, profile.current) if _is_report(profile) else None
 
     def people(self, path: Path, name: str) -> Iterator[Mention]:
@@ -89,9 +81,9 @@ class LmsFiles:
             )
 
     def _profile_of(self, name: str) -> LmsProfile:
-        if API_NAME.fullmatch(name):
+        if file_names.COMPLETIONS_NAME.fullmatch(name):
             return own_profile()
-        if STANDINGS_NAME.fullmatch(name):
+        if file_names.STATUSES_NAME.fullmatch(name):
             return standings_profile()
         for one in (name, first_name(name)):
             if found := next((profile for like, profile in self._others.items() if fnmatchcase(one, like)), None):

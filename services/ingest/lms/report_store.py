@@ -1,8 +1,6 @@
-"""The SQL of completions read from Moodle: which were handed in, and how far the report was read."""
+"""The SQL for readers of reports: which rows have been seen, and how far each report has been read."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from datetime import datetime
 from typing import Any, Final
 
 from sqlalchemy import select, text
@@ -10,15 +8,7 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.schema import MOODLE_READS
-from shared.lms.products.moodle.report import Row
-
-
-@dataclass(frozen=True, slots=True)
-class ReadSoFar:
-    """Up to which second a report was read, and when all of it was."""
-
-    high: int
-    full_at: datetime
+from shared.lms.reader_port import ReadSoFar, Row
 
 
 async def read_so_far(connection: AsyncConnection, vpd: str, report: int) -> ReadSoFar | None:

@@ -12,12 +12,13 @@ from datetime import datetime
 from pathlib import Path
 from typing import Final
 
-from sqlalchemy import select
+from sqlalchemy import and_, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.arrival.keeping import Archived
-from services.ingest.domain import BY_REQUEST, FROM_TOTARA
+from services.ingest.domain import BY_REQUEST
 from services.ingest.lms.batch import Batch
+from services.ingest.lms.file_names import FEED_PREFIXES
 from services.ingest.schema import FILES
 from shared.esr.faults import FileCode
 
@@ -48,7 +49,9 @@ async def _received(connection: AsyncConnection, vpd: str, batch: Batch) -> date
 
 
 async def _later(connection: AsyncConnection, vpd: str, origin: str, received: datetime) -> Sequence[str]:
-    by_request = FILES.c.name.startswith(BY_REQUEST) & ~FILES.c.name.startswith(FROM_TOTARA)
+    by_request = and_(
+        FILES.c.name.startswith(BY_REQUEST), *(~FILES.c.name.startswith(prefix) for prefix in FEED_PREFIXES)
+    )
     query = select(FILES.c.sha256).where(FILES.c.vpd == vpd, FILES.c.received_at > received, by_request)
     query = query.where(FILES.c.origin == origin).order_by(FILES.c.received_at).limit(LOOKED_THROUGH)
     return (await connection.scalars(query)).all()

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final, Literal
 
-from shared.config.accounts import LinkSettings
+from shared.lms.account_settings import LinkSettings
 from shared.lms.writer_port import Candidate, Sought
 
 Reason = Literal[

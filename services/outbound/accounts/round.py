@@ -127,8 +127,8 @@ class AccountsRound:
         """Return the account that the LMS should hold, and the codes of its warnings."""
         wanted = wanted_account(self._trust.vpd, row.person, self._trust.accounts, day, directory_name)
         owned = as_owned(wanted, row.seen, row.matched)
-        driver = self._trust.lms.accounts_driver
-        account, warnings = substitute_refused_values(owned, row.seen, row.person.preferred_name, driver)
+        capabilities = self._trust.lms.accounts_capabilities
+        account, warnings = substitute_refused_values(owned, row.seen, row.person.preferred_name, capabilities)
         return account, " ".join(warnings)
 
     def _look_on(self, row: AccountRow, name: str, day: date) -> date | None:

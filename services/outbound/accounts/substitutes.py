@@ -9,20 +9,19 @@ from typing import Final
 
 from services.outbound.wanted import NO_MAIL_DOMAIN
 from shared.codes import AccountCode
-from shared.config.lms import Driver
-from shared.lms.products.moodle.accounts.rules import LENGTHS, PROTECTED, is_email
+from shared.lms.account_limits import LENGTHS, PROTECTED, is_email
+from shared.lms.product import Capability
 from shared.lms.writer_port import Account
 from shared.saved.transliteration import transliterate
 
 NO_NAME: Final = "-"
-_DRIVERS_WITHOUT_RULES: Final = ("files", "sandbox")
 
 _NOT_IN_USERNAME: Final = re.compile(r"[^-._@a-z0-9]")
 _NOT_IN_NAME: Final = re.compile(r"[\x00-\x1f\x7f<>]")
 
 
 def substitute_refused_values(
-    wanted: Account, current: Account | None, preferred_name: str, driver: Driver
+    wanted: Account, current: Account | None, preferred_name: str, capabilities: Capability
 ) -> tuple[Account, list[AccountCode]]:
     """Return the account as an LMS takes it, and a warning for each kind of substitute.
 
@@ -32,7 +31,7 @@ def substitute_refused_values(
     if not wanted.first_name.strip():
         wanted = replace(wanted, first_name=preferred_name.strip() or NO_NAME)
         warnings.add(AccountCode.A101)
-    if driver in _DRIVERS_WITHOUT_RULES:
+    if Capability.VALIDATES_ACCOUNTS not in capabilities:
         return wanted, sorted(warnings)
     changes = {}
     for field, code, substitute in (

@@ -19,6 +19,7 @@ from services.outbound.delivery import store as delivered
 from services.outbound.delivery.outgoing import Outgoing, Place
 from services.outbound.locks import trust_lock
 from shared.config import BridgeConfig
+from shared.config.remote_connections import connections
 from shared.db.unit import Work
 from shared.errors import (
     BridgeError,
@@ -28,7 +29,6 @@ from shared.errors import (
     TransportUnavailableError,
 )
 from shared.transport.port import Entry, Session
-from shared.transport.remote import connections
 from shared.transport.rounds import Done, Line, Pace, Rounds
 
 JOB: Final = "deliver"

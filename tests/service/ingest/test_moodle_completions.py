@@ -22,8 +22,7 @@ from sandbox.moodle.site import SERVICE_ACCOUNT, TOKEN, SandboxMoodle
 from services.ingest.arrival import keeping
 from services.ingest.arrival.archive import Archive
 from services.ingest.lms import report_store as moodle_ledger
-from services.ingest.moodle import completions as moodle_completions
-from services.ingest.moodle.completions import MoodleReader
+from services.ingest.lms.readers import FeedPoller
 from services.ingest.schema import FILES, MOODLE_READS
 from shared.clock import FixedClock
 from shared.config import TrustConfig
@@ -31,7 +30,9 @@ from shared.config.lms import LmsSettings
 from shared.db.engine import make_engine
 from shared.db.unit import Work
 from shared.lms.files import own_profile, read_completions
+from shared.lms.products.moodle import reader as moodle_reader
 from shared.lms.products.moodle import report as moodle_report
+from shared.lms.products.moodle.product import Moodle
 from shared.lms.products.moodle.settings import MoodleCompletions, MoodleSettings
 from shared.messaging.memory import MemoryBroker
 from shared.transport.rounds import Pace
@@ -55,8 +56,8 @@ class Desk:
     """A site with three learners and two courses, and a reader of its report."""
 
     site: SandboxMoodle
-    reader: MoodleReader
-    make: Callable[..., MoodleReader]
+    reader: FeedPoller
+    make: Callable[..., FeedPoller]
     engine: AsyncEngine
     archive: Archive
     vpd: str
@@ -134,7 +135,7 @@ def desk(engine: AsyncEngine, tmp_path: Path) -> Desk:
     token.write_text(TOKEN)
     way = httpx2.ASGITransport(create_app(site))
 
-    def make(*vpds: str, **said: Any) -> MoodleReader:
+    def make(*vpds: str, **said: Any) -> FeedPoller:
         settings = MoodleCompletions(**{"report": report, **said})
         lms = LmsSettings(
             url="https://moodle.example",
@@ -144,7 +145,7 @@ def desk(engine: AsyncEngine, tmp_path: Path) -> Desk:
         )
         trusts = [TrustConfig(vpd="999", lms=lms).model_copy(update={"vpd": one}) for one in vpds or (vpd,)]
         work = Work("ingest", engine, MemoryBroker(), Clock(now))
-        return MoodleReader(work, trusts, archive.path, pace=Pace(clock=now), transport=way)
+        return FeedPoller(work, trusts, archive.path, Moodle.feeds[0], pace=Pace(clock=now), transport=way)
 
     fire, moving = courses
     return Desk(site, make(), make, engine, archive, vpd, now, users, fire, moving, report)
@@ -172,7 +173,7 @@ async def test_a_completion_is_handed_in_once_with_its_second(desk: Desk) -> Non
     assert await desk.read(later=HOUR) == 1
     assert await desk.taken() == [("1", "FIRE", second)]
     assert await desk.read(later=HOUR) == 0
-    assert await desk.high() == desk.now.seconds - moodle_completions.SETTLED
+    assert await desk.high() == desk.now.seconds - moodle_reader.COMMIT_LAG_SECONDS
 
 
 async def test_another_process_hands_nothing_in_again(desk: Desk) -> None:
@@ -333,8 +334,8 @@ async def test_a_report_longer_than_a_page_is_read_in_parts(desk: Desk, monkeypa
 
 
 async def test_a_long_first_read_comes_in_several_files_and_visits(desk: Desk, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(moodle_completions, "STEP", 2)
-    monkeypatch.setattr(moodle_completions, "MOST", 4)
+    monkeypatch.setattr(moodle_reader, "ROWS_PER_FILE", 2)
+    monkeypatch.setattr(moodle_reader, "MAX_ROWS_PER_POLL", 4)
     for user in desk.users:
         for course in (desk.fire, desk.moving):
             desk.learn(user, course)
@@ -349,11 +350,11 @@ async def test_a_filter_the_report_does_not_have_is_noticed_before_anything_is_t
     with capture_logs() as logs:
         await desk.read(later=HOUR)
     assert await desk.taken() == []
-    assert desk.reader.waiting == {f"{desk.vpd}/moodle": "LMS_MISCONFIGURED"}
+    assert desk.reader.get_waiting() == {f"{desk.vpd}/moodle": "LMS_MISCONFIGURED"}
     assert "filter-missing" in logs[-1]["error"]
     desk.site.reports.change(desk.report, [moodle_report._TIME])
     assert await desk.read(later=HOUR) == 1
-    assert desk.reader.waiting == {}
+    assert desk.reader.get_waiting() == {}
 
 
 @pytest.mark.parametrize("code", ["report-refused", "report-unknown", "column-missing", "access-refused"])
@@ -369,7 +370,7 @@ async def test_what_has_to_be_put_right_is_told_by_its_code(desk: Desk, code: st
             desk.site.offer("core_webservice_get_site_info")
     with capture_logs() as logs:
         await desk.read()
-    assert desk.reader.waiting == {f"{desk.vpd}/moodle": "LMS_MISCONFIGURED"}
+    assert desk.reader.get_waiting() == {f"{desk.vpd}/moodle": "LMS_MISCONFIGURED"}
     assert f"({code})" in logs[-1]["error"]
     manual = (Path(__file__).parents[3] / "docs" / "lms-moodle.md").read_text(encoding="utf-8")
     assert f"`{code}`" in manual
@@ -381,7 +382,7 @@ async def test_a_site_that_is_away_is_asked_again_and_nothing_is_passed_over(des
     second = desk.learn(desk.users[0], desk.fire)
     desk.site.faults.state = "maintenance-page"
     await desk.read(later=HOUR)
-    assert desk.reader.waiting == {f"{desk.vpd}/moodle": "LMS_UNAVAILABLE"}
+    assert desk.reader.get_waiting() == {f"{desk.vpd}/moodle": "LMS_UNAVAILABLE"}
     assert await desk.high() == high
     desk.site.faults.state = ""
     await desk.read(later=30 * DAY)

@@ -10,12 +10,13 @@ import pytest
 from esrbridge.embedded import as_role
 from sandbox.moodle.http import create_app
 from sandbox.moodle.site import TOKEN, SandboxMoodle
-from services.ingest.moodle.listing import EVERY, CompetencyReader
+from services.ingest.lms.readers import FeedPoller
 from shared import events
 from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from shared.db.unit import Work
+from shared.lms.products.moodle.product import Moodle
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.transport.rounds import Pace
@@ -45,13 +46,15 @@ async def test_competencies_are_told_by_name_without_the_place_for_evidence(
     }  # fmt: skip
     trust, seconds = TrustConfig.model_validate({"vpd": "999", "lms": lms}), [0.0]
     way = httpx2.ASGITransport(create_app(site))
-    reader = CompetencyReader(work[0], [trust], pace=Pace(clock=lambda: seconds[0]), transport=way)
+    reader = FeedPoller(
+        work[0], [trust], lambda *_: tmp_path, Moodle.feeds[1], pace=Pace(clock=lambda: seconds[0]), transport=way
+    )
 
     async def listed() -> list[list[str]]:
         work[1].clear()
         while await reader.run():
             pass
-        assert reader.waiting == {}
+        assert reader.get_waiting() == {}
         said = [events.decode(one.type, one.body) for one in work[1]]
         return [
             [two.idnumber for two in one.certifications] for one in said if isinstance(one, events.CertificationsListed)
@@ -60,7 +63,7 @@ async def test_competencies_are_told_by_name_without_the_place_for_evidence(
     assert await listed() == [["FIRE"]]
     site.competencies.add(framework, "MOVING")
     assert await listed() == []
-    seconds[0] += EVERY
+    seconds[0] += 3600
     assert await listed() == [["FIRE", "MOVING"]]
-    seconds[0] += EVERY
+    seconds[0] += 3600
     assert await listed() == []

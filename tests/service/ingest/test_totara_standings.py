@@ -12,11 +12,12 @@ from sqlalchemy import delete, select
 from sandbox.totara.http import create_app
 from sandbox.totara.plugin import SandboxPlugin
 from sandbox.totara.site import SandboxTotara
+from services.ingest.lms.readers import FeedPoller
 from services.ingest.schema import FILES
-from services.ingest.totara.standings import TotaraReader
 from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.events import CertificationsListed, decode
+from shared.lms.products.totara.product import Totara
 from shared.transport.rounds import Pace
 from tests.service.ingest.test_reports import Ingest, ingest
 
@@ -48,12 +49,17 @@ class Site:
     async def told(self) -> list[tuple[str, str, str]]:
         """Ask the site; return what is sent on of the answer."""
         transport = httpx2.ASGITransport(create_app(self.totara))
-        reader = TotaraReader(
-            self.rig.work, [self.trust], lambda _, sha256: self.archive / sha256, pace=Pace(), transport=transport
+        reader = FeedPoller(
+            self.rig.work,
+            [self.trust],
+            lambda _, sha256: self.archive / sha256,
+            Totara.feeds[0],
+            pace=Pace(),
+            transport=transport,
         )
         while await reader.run():
             pass
-        assert reader.waiting == {}
+        assert reader.get_waiting() == {}
         async with self.rig.work.engine.begin() as connection:
             rows = (await connection.execute(select(FILES).where(FILES.c.status == "received"))).all()
             await connection.execute(delete(FILES).where(FILES.c.status == "received"))

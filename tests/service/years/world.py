@@ -33,11 +33,11 @@ from services.outbound.trust import TrustReconciler
 from shared import events, records
 from shared.clock import LONDON, FixedClock
 from shared.config import BridgeConfig, CompletionPolicy, TrustConfig
-from shared.config.lms import CompletionUploadSettings
 from shared.config.mappings import MappingSet
 from shared.db.unit import Work
 from shared.lms.products.totara.completion_upload.writer import CompletionUpload
 from shared.lms.products.totara.drop_folder import FolderSlot
+from shared.lms.products.totara.settings import CompletionUploadSettings
 from shared.lms.writer_port import Account
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message

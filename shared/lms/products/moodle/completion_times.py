@@ -8,7 +8,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from shared.errors import LmsUnavailableError
-from shared.lms.products.moodle.report import Report, Row
+from shared.lms.products.moodle.report import Report
+from shared.lms.reader_port import Row
 from shared.lms.web_services.client import MoodleCall
 
 _USERS: Final = "core_user_get_users_by_field"

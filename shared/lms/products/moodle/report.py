@@ -6,11 +6,11 @@ page, so a range that does not come in one page is halved.
 
 import html
 import json
-from dataclasses import dataclass
 from typing import Any, Final
 
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.moodle.settings import ReportColumns
+from shared.lms.reader_port import Row
 from shared.lms.web_services.client import MoodleCall
 
 _FILTER: Final = "core_reportbuilder_set_filters"
@@ -24,15 +24,6 @@ FIRST: Final = 1
 
 PAGE: Final = 5000
 """Rows of one answer."""
-
-
-@dataclass(frozen=True, slots=True, order=True)
-class Row:
-    """A completion as the report tells it. ``shown``: its time to the minute, in whatever language and zone."""
-
-    user: str
-    course: str
-    shown: str
 
 
 class Report:

@@ -1,15 +1,12 @@
 """What a trust says of its Moodle site: the section ``lms.moodle`` of a trust in ``bridge.yaml``."""
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import Field
 
 from shared.config_types.days import Day
+from shared.lms.settings import Section, SiteSettings
 
 
-class _Section(BaseModel):
-    model_config = ConfigDict(extra="forbid", frozen=True)
-
-
-class ReportColumns(_Section):
+class ReportColumns(Section):
     """Places of columns in a report of Moodle, from 0: a report tells no ids and no names of columns."""
 
     user: int = Field(default=0, ge=0)
@@ -20,7 +17,7 @@ class ReportColumns(_Section):
     """The time of completion. It is compared as text, never read."""
 
 
-class MoodleCompletions(_Section):
+class MoodleCompletions(Section):
     """Course completions that are read from a custom report of Moodle."""
 
     report: int | None = Field(default=None, ge=1)
@@ -35,7 +32,7 @@ class MoodleCompletions(_Section):
     """Completions of earlier days are not taken."""
 
 
-class MoodleSettings(_Section):
+class MoodleSettings(Section):
     """Moodle's REST web services."""
 
     known_user: str = ""
@@ -50,3 +47,9 @@ class MoodleSettings(_Section):
     evidence_competency: str = ""
     """Idnumber of the competency under which evidence is noted; empty: there is no place for it."""
     completions: MoodleCompletions = MoodleCompletions()
+
+
+class MoodleSiteSettings(SiteSettings):
+    """The settings that Moodle's writer and readers receive."""
+
+    moodle: MoodleSettings = MoodleSettings()

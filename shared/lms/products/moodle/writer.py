@@ -11,9 +11,8 @@ from zoneinfo import ZoneInfo
 
 import httpx2
 
-from shared.config.accounts import FieldMapping
-from shared.config.lms import LmsSettings
 from shared.errors import ConfigurationError
+from shared.lms.account_settings import FieldMapping
 from shared.lms.products.moodle.accounts import checks, rules
 from shared.lms.products.moodle.accounts.adopt import adopt, candidates
 from shared.lms.products.moodle.accounts.guard import KeyLocks, Unsettled
@@ -24,6 +23,7 @@ from shared.lms.products.moodle.accounts.update import Answers, rejected
 from shared.lms.products.moodle.learning import checks as learning_checks
 from shared.lms.products.moodle.learning.ratings import MoodleRatings
 from shared.lms.products.moodle.plugin_client import MoodlePlugin
+from shared.lms.products.moodle.settings import MoodleSiteSettings
 from shared.lms.products.moodle.write_calls import MoodleWriter
 from shared.lms.web_services.client import MoodleCall
 from shared.lms.writer_port import Account, Answer, Candidate, Certification, Evidence, Finding, Sought
@@ -43,7 +43,7 @@ class MoodleRest:
 
     def __init__(
         self,
-        settings: LmsSettings,
+        settings: MoodleSiteSettings,
         fields: Sequence[FieldMapping],
         token: Callable[[], str],
         *,

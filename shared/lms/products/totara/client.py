@@ -7,9 +7,9 @@ from typing import Any, Final
 
 import httpx2
 
-from shared.config.lms import LmsSettings
 from shared.errors import BridgeError, LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.totara.responses import LOST, TOKEN, UNTOLD, Reply, read_reply
+from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.responses import TOO_LARGE, create_connection_error, describe_redirect, raise_for_refusal
 from shared.network.http_client import create_external_client
 from shared.network.tls import describe_failure
@@ -39,7 +39,10 @@ class TotaraCall:
     """One site, as its service account sees it. ``secret`` is asked again for each token, so that it can be changed."""
 
     def __init__(
-        self, settings: LmsSettings, secret: Callable[[], str], transport: httpx2.AsyncBaseTransport | None = None
+        self,
+        settings: TotaraSiteSettings,
+        secret: Callable[[], str],
+        transport: httpx2.AsyncBaseTransport | None = None,
     ) -> None:
         self._client_id = settings.graphql.client_id
         self._batch = settings.graphql.batch

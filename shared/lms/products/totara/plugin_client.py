@@ -10,10 +10,10 @@ from typing import Any, Final, Literal, Protocol
 
 import httpx2
 
-from shared.config.lms import LmsSettings
 from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.totara.client import LostReplyError, TotaraCall
 from shared.lms.products.totara.responses import fields, lacks
+from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.web_services.client import MoodleCall
 
 PROTOCOL: Final = 1
@@ -21,6 +21,9 @@ PROTOCOL: Final = 1
 
 MOST_ROWS: Final = 500
 """Rows in one call."""
+
+MAX_FORM_VARIABLES: Final = 50
+"""Ample: a call over REST sends its whole input as one JSON variable."""
 
 NAME: Final = "local_esrbridge"
 Answer = Mapping[str, Any]
@@ -92,12 +95,16 @@ class Plugin(Protocol):
         ...
 
 
-def plugin_of(settings: LmsSettings, secret: Callable[[], str], transport: httpx2.AsyncBaseTransport | None) -> Plugin:
+def plugin_of(
+    settings: TotaraSiteSettings, secret: Callable[[], str], transport: httpx2.AsyncBaseTransport | None
+) -> Plugin:
     """Return the plugin of a site by the way its settings name. ``secret``: the API client's, or the token."""
     if settings.graphql.client_id:
         return PluginByGraphql(TotaraCall(settings, secret, transport))
-    timeout, variables = settings.timeout_seconds, settings.moodle.variables
-    return PluginByRest(MoodleCall(settings.url, secret, timeout=timeout, variables=variables, transport=transport))
+    timeout = settings.timeout_seconds
+    return PluginByRest(
+        MoodleCall(settings.url, secret, timeout=timeout, variables=MAX_FORM_VARIABLES, transport=transport)
+    )
 
 
 class PluginByGraphql:

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.outbound.accounts.matching import Match, decide, plain
-from shared.config.accounts import LinkSettings
+from shared.lms.account_settings import LinkSettings
 from shared.lms.writer_port import Candidate, Sought
 
 BY_NI = LinkSettings(by="ni_number", ni_number_field="nino", birth_date_field="dob")

@@ -4,8 +4,9 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from shared.lms.account_limits import PROTECTED
 from shared.lms.products.moodle.accounts.rows import Row, candidate
-from shared.lms.products.moodle.accounts.rules import PROTECTED, readable
+from shared.lms.products.moodle.accounts.rules import readable
 from shared.lms.products.moodle.accounts.search import MoodleSearch
 from shared.lms.products.moodle.accounts.update import APPLIED, rejected, unknown
 from shared.lms.products.moodle.form import Entry

@@ -8,31 +8,16 @@ import unicodedata
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date
-from typing import Final
 
+from shared.lms.account_limits import LENGTHS, PROTECTED, is_email
 from shared.lms.writer_port import Account, ProfileField
 
 Menus = Mapping[str, Sequence[str]]
-
-LENGTHS: Final[Mapping[str, int]] = {
-    "idnumber": 255,
-    "username": 100,
-    "first_name": 100,
-    "last_name": 100,
-    "middle_names": 255,
-    "email": 100,
-}
-
-PROTECTED: Final = frozenset({"admin", "guest"})
-"""Usernames of accounts that belong to the site itself."""
 
 _USERNAME = re.compile(r"[a-z0-9._@-]+")
 _AUTH = re.compile(r"[a-z][a-z0-9_]*")
 _FIELD = re.compile(r"[A-Za-z0-9_-]+")
 _ISO_DAY = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")
-_ATOM = r"[A-Za-z0-9!#$%&'*+/=?^_`{|}~-]+"
-_LABEL = r"[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?"
-_EMAIL = re.compile(rf"{_ATOM}(?:\.{_ATOM})*@{_LABEL}(?:\.{_LABEL})+")
 _TAG = re.compile(r"<(?!\s)")
 
 
@@ -92,11 +77,6 @@ def _core_fault(account: Account) -> str:
 def _is_name(text: str) -> bool:
     """Moodle takes ``<`` for the beginning of a tag unless a blank follows."""
     return readable(text) and not _TAG.search(text) and not text.endswith("<")
-
-
-def is_email(text: str) -> bool:
-    """Whether Moodle takes an address: ASCII, a domain with a dot, at most 64 signs before the ``@``."""
-    return _EMAIL.fullmatch(text) is not None and len(text.partition("@")[0]) <= 64
 
 
 def _field_fault(field: ProfileField, menus: Menus) -> str:

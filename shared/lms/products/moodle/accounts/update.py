@@ -9,7 +9,7 @@ from functools import partial
 from typing import Final
 
 from shared.errors import LmsMisconfiguredError
-from shared.lms.products.moodle.accounts import rules
+from shared.lms.account_limits import PROTECTED
 from shared.lms.products.moodle.accounts.guard import Unsettled
 from shared.lms.products.moodle.accounts.rows import Row, differences, in_another_zone
 from shared.lms.products.moodle.accounts.search import MoodleSearch
@@ -64,7 +64,7 @@ class MoodleChanger:
                 answers[key] = rejected("idnumber-ambiguous")
             elif self._unsettled.holds(key, row):
                 answers[key] = unknown()
-            elif row is not None and (row.id == own or row.username in rules.PROTECTED):
+            elif row is not None and (row.id == own or row.username in PROTECTED):
                 answers[key] = rejected("protected-account")
             elif row is not None:
                 rows[key] = row

@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Final
 
-from shared.config.lms import CompletionUploadSettings
 from shared.lms.products.totara.rules import TOO_LONG, is_day, text_fault
+from shared.lms.products.totara.settings import CompletionUploadSettings
 from shared.lms.writer_port import Certification, Evidence
 
 COLUMNS: Final = ("username", "certificationshortname", "certificationidnumber", "completiondate", "duedate")

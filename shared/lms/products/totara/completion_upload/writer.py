@@ -10,7 +10,6 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import Final
 
 from shared.clock import Clock
-from shared.config.lms import CompletionUploadSettings
 from shared.lms.products.totara.completion_upload.rows import (
     UploadRow,
     choose,
@@ -21,6 +20,7 @@ from shared.lms.products.totara.completion_upload.rows import (
 )
 from shared.lms.products.totara.completion_upload.state import Memory, Placed
 from shared.lms.products.totara.drop_folder import FileSlot
+from shared.lms.products.totara.settings import CompletionUploadSettings
 from shared.lms.writer_port import Account, Answer, Certification, Evidence, Finding
 
 Held = Callable[[str], Awaitable[Account | None]]

@@ -5,7 +5,7 @@ from datetime import UTC, date, datetime, time
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
-from shared.config.accounts import LinkSettings
+from shared.lms.account_settings import LinkSettings
 from shared.lms.products.totara.graphql.index import read_user
 from shared.lms.products.totara.graphql.match import matches
 from shared.lms.products.totara.plugin_client import Plugin

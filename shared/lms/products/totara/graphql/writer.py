@@ -9,8 +9,7 @@ from typing import Final
 
 import httpx2
 
-from shared.config.accounts import LinkSettings
-from shared.config.lms import LmsSettings
+from shared.lms.account_settings import LinkSettings
 from shared.lms.products.totara.client import TotaraCall
 from shared.lms.products.totara.graphql import checks
 from shared.lms.products.totara.graphql.index import Index
@@ -19,6 +18,7 @@ from shared.lms.products.totara.graphql.plugin_index import ExactIndex
 from shared.lms.products.totara.graphql.writes import NO_ACCOUNT, AccountWrites
 from shared.lms.products.totara.plugin_client import Plugin
 from shared.lms.products.totara.rules import NOT_BY_THIS_DRIVER, text_fault
+from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.writer_port import (
     Account,
     Answer,
@@ -49,7 +49,7 @@ class TotaraGraphql:
 
     def __init__(
         self,
-        settings: LmsSettings,
+        settings: TotaraSiteSettings,
         secret: Callable[[], str],
         *,
         transport: httpx2.AsyncBaseTransport | None = None,

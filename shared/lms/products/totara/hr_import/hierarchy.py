@@ -3,11 +3,11 @@
 from collections.abc import Sequence
 from typing import Final
 
-from shared.config.lms import HrImportSettings
 from shared.lms.products.totara.hr_import import rows
 from shared.lms.products.totara.hr_import.plan import LATER_PARENT, plan_items
 from shared.lms.products.totara.hr_import.upload import Shipper
 from shared.lms.products.totara.rules import item_fault, tidy_item
+from shared.lms.products.totara.settings import HrImportSettings
 from shared.lms.writer_port import Answer, HierarchyItem
 
 _ELEMENTS: Final = {"organisation": "org", "position": "pos"}

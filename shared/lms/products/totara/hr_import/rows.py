@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
 from typing import Final
 
-from shared.config.lms import HrImportSettings
+from shared.lms.products.totara.settings import HrImportSettings
 from shared.lms.writer_port import Account, HierarchyItem, JobAssignment
 
 Row = dict[str, str]

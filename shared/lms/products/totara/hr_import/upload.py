@@ -4,12 +4,12 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final, Literal
 
 from shared.clock import Clock
-from shared.config.lms import HrImportSettings
 from shared.errors import BridgeError, LmsBusyError
 from shared.lms.products.totara.drop_folder import FileSlot
 from shared.lms.products.totara.hr_import import log, rows
 from shared.lms.products.totara.hr_import.rows import FORCED, Row
 from shared.lms.products.totara.hr_import.state import Heard, Memory, Sent
+from shared.lms.products.totara.settings import HrImportSettings
 from shared.lms.writer_port import Answer, Finding, News
 
 ELEMENTS: Final = ("org", "pos", "user", "jobassignment")

@@ -10,7 +10,6 @@ from dataclasses import replace
 from typing import Final
 
 from shared.clock import Clock
-from shared.config.lms import LmsSettings
 from shared.lms.products.totara.drop_folder import FileSlot
 from shared.lms.products.totara.hr_import import rows
 from shared.lms.products.totara.hr_import.hierarchy import HierarchyFiles
@@ -25,6 +24,7 @@ from shared.lms.products.totara.rules import (
     tidy_account,
     tidy_job,
 )
+from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.writer_port import (
     Account,
     Answer,
@@ -55,7 +55,7 @@ class HrImport:
 
     def __init__(
         self,
-        settings: LmsSettings,
+        settings: TotaraSiteSettings,
         slot: FileSlot,
         clock: Clock,
         *,

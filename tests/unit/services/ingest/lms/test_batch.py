@@ -11,7 +11,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.ingest.lms.batch import MOST, Batch, TooManyError, read_batch
-from services.ingest.lms.files import API_NAME, LmsFiles
+from services.ingest.lms.file_names import COMPLETIONS_NAME
+from services.ingest.lms.files import LmsFiles
 from services.ingest.source import Line, Place
 from shared.codes import LmsCode
 from shared.esr.faults import RecordCode
@@ -61,7 +62,7 @@ def read_back(batch: Batch, folder: Path, profile: str = "esrbridge-completions"
 @pytest.mark.parametrize("profile", lms_profiles())
 def test_a_batch_becomes_a_file_that_is_read_back_whatever_the_trusts_own_profile(profile: str, tmp_path: Path) -> None:
     batch = taken(ITEM, ITEM | {"reference": "r2", "expires_on": ""})
-    assert API_NAME.fullmatch(batch.name)
+    assert COMPLETIONS_NAME.fullmatch(batch.name)
     assert batch.sha256.startswith(batch.receipt)
     first, second = read_back(batch, tmp_path, profile)
     assert (first.fields, first.faults, first.line) == (ITEM, (), 2)

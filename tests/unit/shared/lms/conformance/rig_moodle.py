@@ -12,8 +12,8 @@ import httpx2
 
 from sandbox.moodle.http import create_app
 from sandbox.moodle.site import TOKEN, SandboxMoodle
-from shared.config.accounts import FieldMapping
 from shared.config.lms import LmsSettings
+from shared.lms.account_settings import FieldMapping
 from shared.lms.products.moodle.settings import MoodleSettings
 from shared.lms.products.moodle.writer import MoodleRest
 from shared.lms.writer_port import Candidate

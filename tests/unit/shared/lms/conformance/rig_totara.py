@@ -10,13 +10,14 @@ from sandbox.totara.http import create_app
 from sandbox.totara.site import SandboxTotara
 from sandbox.totara.users import as_day
 from shared.clock import LONDON, FixedClock
-from shared.config.lms import GraphqlSettings, HrImportSettings, LmsSettings
+from shared.config.lms import LmsSettings
 from shared.errors import LmsUnavailableError
 from shared.lms.products.totara.drop_folder import FolderSlot
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
 from shared.lms.products.totara.hr_import.state import Memory
 from shared.lms.products.totara.hr_import.writer import HrImport
 from shared.lms.products.totara.plugin_client import Plugin, plugin_of
+from shared.lms.products.totara.settings import GraphqlSettings, HrImportSettings
 from shared.lms.writer_port import Candidate, JobAssignment
 from tests.unit.shared.lms.conformance.rigs import Rig
 from tests.unit.shared.lms.memory_storage import Shelf

@@ -10,8 +10,9 @@ import pytest
 
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.moodle.completion_times import Seconds
-from shared.lms.products.moodle.report import Report, Row
+from shared.lms.products.moodle.report import Report
 from shared.lms.products.moodle.settings import ReportColumns
+from shared.lms.reader_port import Row
 from shared.lms.web_services.client import MoodleCall
 
 Answer = Callable[[dict[str, list[str]]], Any]

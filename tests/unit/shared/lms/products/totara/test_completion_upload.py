@@ -17,7 +17,7 @@ from sandbox.totara.site import SandboxTotara
 from services.outbound.lms.site import make_site
 from shared.clock import LONDON, FixedClock
 from shared.config import TrustConfig
-from shared.config.lms import CompletionUploadSettings, LmsSettings, Routes
+from shared.config.lms import LmsSettings, Routes
 from shared.config_types.connections import Connection
 from shared.errors import ConfigurationError, LmsUnavailableError
 from shared.lms.driver_state import Notebook
@@ -25,6 +25,7 @@ from shared.lms.products.totara.completion_upload.rows import COLUMNS, choose, c
 from shared.lms.products.totara.completion_upload.state import Memory
 from shared.lms.products.totara.completion_upload.writer import ACCEPTED, PATTERN, CompletionUpload
 from shared.lms.products.totara.drop_folder import FileSlot, FolderSlot, RemoteSlot
+from shared.lms.products.totara.settings import CompletionUploadSettings
 from shared.lms.writer_port import Account, Answer, Certification, Evidence
 from shared.transport.remote import make_remote
 from tests.unit.shared.lms.memory_storage import Records, Shelf

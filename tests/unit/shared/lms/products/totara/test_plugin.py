@@ -10,7 +10,7 @@ from graphql import build_schema, parse, validate
 from sandbox.totara.schema import PLUGIN, SDL
 from sandbox.totara.site import SandboxTotara
 from shared.clock import LONDON, FixedClock
-from shared.config.accounts import LinkSettings
+from shared.lms.account_settings import LinkSettings
 from shared.lms.products.totara.plugin_client import OPERATIONS, _document
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
 from shared.lms.writer_port import Answer, Certification, Evidence, Sought

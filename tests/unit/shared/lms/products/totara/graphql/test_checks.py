@@ -7,7 +7,7 @@ import pytest
 
 from sandbox.totara.site import SandboxTotara
 from sandbox.totara.users import as_day
-from shared.config.accounts import LinkSettings
+from shared.lms.account_settings import LinkSettings
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
 from shared.lms.writer_port import ProfileField
 from tests.unit.shared.lms.conformance.rig_totara import new_graphql

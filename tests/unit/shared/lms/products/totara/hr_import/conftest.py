@@ -5,8 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from shared.config.lms import HrImportSettings, LmsSettings
+from shared.config.lms import LmsSettings
 from shared.lms.products.totara.hr_import.writer import HrImport
+from shared.lms.products.totara.settings import HrImportSettings
 from shared.lms.writer_port import Account, Answer, HierarchyItem, JobAssignment, News
 from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite
 

@@ -7,12 +7,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from shared.config.lms import HrImportSettings
 from shared.errors import LmsMisconfiguredError
 from shared.lms.products.totara.hr_import.log import outcomes, read_log, runs
 from shared.lms.products.totara.hr_import.plan import plan_emails, plan_items, plan_jobs
 from shared.lms.products.totara.hr_import.rows import encodable, user_columns, written
 from shared.lms.products.totara.hr_import.state import Memory, Sent
+from shared.lms.products.totara.settings import HrImportSettings
 from shared.lms.writer_port import Account, Answer, HierarchyItem, JobAssignment
 
 NAMES = [f"K{number}" for number in range(7)]

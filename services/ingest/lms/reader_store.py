@@ -1,0 +1,139 @@
+"""Stores what an LMS reader brings as archived files, together with the reader's position."""
+
+import hashlib
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+import structlog
+from sqlalchemy import select
+from sqlalchemy.dialects.postgresql import insert
+
+from services.ingest.arrival.keeping import Archived, keep
+from services.ingest.lms import file_names, report_store
+from services.ingest.lms.batch import as_file
+from services.ingest.lms.certification_list import publish_if_changed
+from services.ingest.schema import TOTARA_READS
+from services.ingest.store import Arrival
+from shared.db.unit import Unit, Work
+from shared.lms.files import FIELDS, HISTORY
+from shared.lms.product import Feed
+from shared.lms.reader_port import Changes, ReadCompletion, ReadSoFar, ReadStatus, Row
+
+STATUS_COLUMNS: Final = (
+    "user_idnumber", "certification_idnumber", "status", "completed_at", "expires_on", "window_opens_on", "read",
+)  # fmt: skip
+"""``read`` holds the cursor, which makes each file unique: a status that returns must not look like an old file."""
+
+log = structlog.get_logger(__name__)
+
+
+class DatabaseReaderStore:
+    """Implements ``ReaderStore`` for one poll. The tables serve every product, whatever their names say."""
+
+    def __init__(self, work: Work, archived: Archived, vpd: str, product: str, feed: Feed[Any]) -> None:
+        self._work = work
+        self._archived = archived
+        self._vpd = vpd
+        self._product = product
+        self._feed = feed
+        self.file_count = 0
+
+    async def load_cursor(self) -> str:
+        """Return the trust's cursor."""
+        async with self._work.reading() as connection:
+            return await connection.scalar(select(TOTARA_READS.c.cursor).where(TOTARA_READS.c.vpd == self._vpd)) or ""
+
+    async def save_changes(self, changes: Changes) -> None:
+        """Store the changes and the cursor in one transaction."""
+        current = [status for status in changes.statuses if status.status != HISTORY]
+        history = [status for status in changes.statuses if status.status == HISTORY]
+        files = [
+            (kind, _format_statuses(statuses, changes.cursor or self._work.clock.now().isoformat()))
+            for kind, statuses in ((file_names.FULL if changes.is_full else "", current), (file_names.HISTORY, history))
+            if statuses
+        ]
+        if changes.completions:
+            files.append(("", _format_completions(changes.completions)))
+        async with self._work.unit() as unit:
+            for kind, content in files:
+                await self._archive(unit, self._describe(kind, content), content)
+            if changes.certifications is not None:
+                await publish_if_changed(unit, self._vpd, changes.certifications)
+            if changes.cursor is not None:
+                row = insert(TOTARA_READS).values(vpd=self._vpd, cursor=changes.cursor)
+                upsert = row.on_conflict_do_update(index_elements=["vpd"], set_={"cursor": row.excluded.cursor})
+                await unit.connection.execute(upsert)
+        self._count(len(files), len(changes.statuses) + len(changes.completions))
+
+    async def load_report_progress(self, report: int) -> ReadSoFar | None:
+        """Return how far a report has been read."""
+        async with self._work.reading() as connection:
+            return await report_store.read_so_far(connection, self._vpd, report)
+
+    async def save_report_progress(self, report: int, progress: ReadSoFar) -> None:
+        """Store how far a report has been read."""
+        async with self._work.engine.begin() as connection:
+            await report_store.note_read(connection, self._vpd, report, progress)
+
+    async def find_unseen_rows(self, rows: Sequence[Row]) -> list[Row]:
+        """Return the rows that have not been saved before."""
+        async with self._work.reading() as connection:
+            return await report_store.fresh(connection, self._vpd, rows)
+
+    async def save_report_rows(self, completions: Mapping[Row, ReadCompletion]) -> None:
+        """Mark rows as seen and archive the new completions in one transaction."""
+        seconds = {row: int(completion.completed_at.timestamp()) for row, completion in completions.items()}
+        async with self._work.unit() as unit:
+            stored = await report_store.handed_in(unit.connection, self._vpd, seconds)
+            new = [completions[row] for row in sorted(completions) if row not in stored]
+            content = _format_completions(new)
+            arrival = self._describe("", content)
+            if new:
+                await self._archive(unit, arrival, content)
+            await report_store.note(unit.connection, self._vpd, seconds, arrival.name)
+        self._count(int(bool(new)), len(new))
+
+    def _describe(self, kind: str, content: bytes) -> Arrival:
+        """Name a file after its content, with no modification time, so that the same content is the same file."""
+        sha256 = hashlib.sha256(content).hexdigest()
+        name = f"{self._feed.file_prefix}{kind}{sha256[:32]}.csv"
+        return Arrival(self._vpd, name, sha256, "lms", len(content), mtime_ns=0)
+
+    async def _archive(self, unit: Unit, arrival: Arrival, content: bytes) -> None:
+        await keep(unit, self._archived, arrival, content, self._work.clock.now())
+
+    def _count(self, files: int, records: int) -> None:
+        if files:
+            self.file_count += files
+            self._work.metrics.connection_files.labels(self._feed.name, self._vpd, self._product).inc(files)
+            log.info("records read from the LMS", job=self._feed.name, vpd=self._vpd, count=records)
+
+
+def _format_completions(completions: Sequence[ReadCompletion]) -> bytes:
+    rows = [
+        {
+            "reference": completion.reference,
+            "user_idnumber": completion.user,
+            "certification_idnumber": completion.certification,
+            "completed_at": completion.completed_at.isoformat(),
+            "course_idnumber": completion.course,
+        }
+        for completion in completions
+    ]
+    return as_file(FIELDS, rows)
+
+
+def _format_statuses(statuses: Sequence[ReadStatus], cursor: str) -> bytes:
+    rows = [
+        {
+            "user_idnumber": status.user,
+            "certification_idnumber": status.certification,
+            "status": status.status,
+            "completed_at": status.completed_at,
+            "expires_on": status.expires_on,
+            "window_opens_on": status.window_opens_on,
+            "read": cursor,
+        }
+        for status in statuses
+    ]
+    return as_file(STATUS_COLUMNS, rows)

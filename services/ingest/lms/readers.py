@@ -1,0 +1,90 @@
+"""Polls the feeds that the LMS products register, for every trust that has them enabled."""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import aclosing, asynccontextmanager
+from functools import partial
+from typing import Any
+from urllib.parse import urlsplit
+
+import httpx2
+
+from services.ingest.arrival import collected
+from services.ingest.arrival.keeping import Archived
+from services.ingest.lms.reader_store import DatabaseReaderStore
+from shared.config import TrustConfig
+from shared.config.secret_file import secret
+from shared.db.unit import Work
+from shared.lms.contexts import ReaderContext
+from shared.lms.product import Feed, ReadLock
+from shared.lms.registry import PRODUCTS
+from shared.lms.throttle import Throttled
+from shared.network.http_client import create_external_transport
+from shared.transport.rounds import Done, Line, Pace, Rounds
+
+
+class FeedPoller:
+    """Polls one feed, each trust at its own pace. Tests pass a ``transport`` in place of the network."""
+
+    def __init__(
+        self,
+        work: Work,
+        trusts: Sequence[TrustConfig],
+        archived: Archived,
+        feed: Feed[Any],
+        *,
+        pace: Pace | None = None,
+        transport: httpx2.AsyncBaseTransport | None = None,
+    ) -> None:
+        self.name = feed.name
+        self._work = work
+        self._archived = archived
+        self._feed = feed
+        self._product = next(product.name for product in PRODUCTS if feed in product.feeds)
+        self._local_locks: defaultdict[ReadLock, asyncio.Lock] = defaultdict(asyncio.Lock)
+        polls = {
+            Line(trust.vpd, self._product, urlsplit(trust.lms.url).hostname or ""): partial(
+                self._poll, trust, Throttled(transport or create_external_transport(), trust.lms.calls_per_minute)
+            )
+            for trust in trusts
+            if feed.is_enabled(trust.lms, trust.lms.routing)
+        }
+        self._rounds = Rounds(feed.name, polls, pace or Pace(at_work=2), work.metrics)
+
+    def get_waiting(self) -> Mapping[str, str]:
+        """Return the code of the last failure for each trust whose poll is waiting to be retried."""
+        return self._rounds.waiting
+
+    async def run(self) -> int:
+        """Poll the trusts that are due. Return the number of new files, or at least 1 while a poll is running."""
+        return await self._rounds.run()
+
+    async def _poll(self, trust: TrustConfig, transport: Throttled) -> Done:
+        interval_seconds = self._feed.get_interval_seconds(trust.lms)
+        store = DatabaseReaderStore(self._work, self._archived, trust.vpd, self._product, self._feed)
+        context = ReaderContext(trust.vpd, trust.lms, self._work.clock, store, partial(secret, trust.vpd), transport)
+        # Closing the transport drops its connections; it stays usable, and keeps its rate limit, for the next poll.
+        async with self._hold(self._feed.get_lock(trust.vpd, trust.lms)) as is_held, aclosing(transport):
+            if not is_held:
+                return Done(0, interval_seconds)
+            reader = self._feed.create_reader(context)
+            try:
+                has_more = await reader.read()
+            finally:
+                await reader.close()
+        return Done(store.file_count, 0.0 if has_more else interval_seconds)
+
+    @asynccontextmanager
+    async def _hold(self, lock: ReadLock | None) -> AsyncIterator[bool]:
+        """Wait for polls in this process that need the same lock. Yield False if another replica holds it."""
+        if lock is None:
+            async with self._rounds.at_work:
+                yield True
+            return
+        async with (
+            self._local_locks[lock],
+            self._rounds.at_work,
+            collected.turn(self._work.engine, lock.vpd, lock.name) as is_held,
+        ):
+            yield is_held

@@ -1,1 +1,0 @@
-"""Course completions, read from Moodle by its reports."""

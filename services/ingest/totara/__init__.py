@@ -1,1 +1,0 @@
-"""Where people stand with certifications, told by ESR Bridge's plugin in Totara."""

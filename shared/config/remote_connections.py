@@ -1,0 +1,15 @@
+"""The file connections of all trusts in ``bridge.yaml``."""
+
+from shared.config.bridge import BridgeConfig
+from shared.config_types.connections import Connection
+from shared.transport.rounds import Line
+
+
+def connections(config: BridgeConfig) -> dict[Line, Connection]:
+    """Return the remote connections of every trust's ESR folders (``esr``) and LMS folders (``lms``)."""
+    return {
+        Line(trust.vpd, folder, connection.address): connection
+        for trust in config.trusts
+        for folder, connection in (("esr", trust.esr), ("lms", trust.lms.connection))
+        if connection.remote
+    }

@@ -1,0 +1,26 @@
+"""The account values that both Moodle (4.3) and Totara accept. The lengths are those of Moodle's database."""
+
+import re
+from collections.abc import Mapping
+from typing import Final
+
+LENGTHS: Final[Mapping[str, int]] = {
+    "idnumber": 255,
+    "username": 100,
+    "first_name": 100,
+    "last_name": 100,
+    "middle_names": 255,
+    "email": 100,
+}
+
+PROTECTED: Final = frozenset({"admin", "guest"})
+"""Usernames of accounts that belong to the site itself."""
+
+_ATOM = r"[A-Za-z0-9!#$%&'*+/=?^_`{|}~-]+"
+_LABEL = r"[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?"
+_EMAIL = re.compile(rf"{_ATOM}(?:\.{_ATOM})*@{_LABEL}(?:\.{_LABEL})+")
+
+
+def is_email(text: str) -> bool:
+    """Whether Moodle takes an address: ASCII, a domain with a dot, at most 64 signs before the ``@``."""
+    return _EMAIL.fullmatch(text) is not None and len(text.partition("@")[0]) <= 64

@@ -1,0 +1,64 @@
+"""What the services give a product so that it can create a writer or a reader."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Generic, Protocol, TypeVar
+
+import httpx2
+
+from shared.clock import Clock
+from shared.lms.account_settings import FieldMapping, LinkSettings
+from shared.lms.driver_state import Storage
+from shared.lms.reader_port import ReaderStore
+from shared.lms.settings import Routing, SiteSettings
+from shared.lms.writer_port import Account
+
+SettingsT = TypeVar("SettingsT", bound=SiteSettings)
+
+OpenSecret = Callable[[Path | None], Callable[[], str]]
+"""Turns a secret file into a function that reads it on each call, so that a rotated secret needs no restart."""
+
+
+class Records(Protocol):
+    """The storage that ``outbound`` provides for the writers of one trust."""
+
+    async def held(self, idnumber: str) -> Account | None:
+        """Return the account with an idnumber as the LMS last accepted it, or None."""
+        ...
+
+    def notebook(self, driver: str) -> Storage:
+        """Return the storage for a driver's state that must outlive the process."""
+        ...
+
+
+@dataclass(frozen=True, slots=True)
+class WriterContext(Generic[SettingsT]):
+    """Everything that a writer for one trust may use."""
+
+    vpd: str
+    settings: SettingsT
+    routing: Routing
+    fields: Sequence[FieldMapping]
+    link: LinkSettings
+    folder: Path
+    """The trust's local folder."""
+    clock: Clock
+    records: Records
+    open_secret: OpenSecret
+    """Raises ConfigurationError at once if the file cannot be read."""
+    transport: httpx2.AsyncBaseTransport | None
+    """Applies the site's rate limit across all of the trust's writers. None without ``lms.url``."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReaderContext(Generic[SettingsT]):
+    """Everything that a reader for one trust may use."""
+
+    vpd: str
+    settings: SettingsT
+    clock: Clock
+    store: ReaderStore
+    open_secret: OpenSecret
+    transport: httpx2.AsyncBaseTransport
+    """Applies the site's rate limit."""

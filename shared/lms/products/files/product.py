@@ -1,0 +1,29 @@
+"""Declares driver ``files``."""
+
+from typing import TYPE_CHECKING
+
+from shared.lms.product import Capability, Driver, Product
+from shared.lms.settings import SiteSettings
+
+if TYPE_CHECKING:
+    from shared.lms.contexts import WriterContext
+    from shared.lms.writer_port import Channel
+
+
+class FolderDriver(Driver[SiteSettings]):
+    """Writes every operation to the trust's ``to-lms`` folder."""
+
+    name = "files"
+    capabilities = Capability.ACCOUNTS | Capability.JOBS | Capability.LEARNING
+
+    async def create_writer(self, context: "WriterContext[SiteSettings]") -> "Channel":
+        from shared.lms.products.files.writer import FilesDriver
+
+        return FilesDriver(context.folder / "to-lms", context.vpd, context.clock)
+
+
+class Files(Product):
+    """Any LMS that is loaded by other means. It has no feed: ``ingest`` collects the files that any LMS exports."""
+
+    name = "files"
+    drivers = (FolderDriver(),)

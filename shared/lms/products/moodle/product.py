@@ -1,0 +1,102 @@
+"""Declares Moodle's driver and feeds."""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from shared.lms.product import Capability, Driver, Feed, Product, ReadLock, Reads
+from shared.lms.products.moodle.settings import MoodleSiteSettings
+from shared.lms.settings import Routing
+
+if TYPE_CHECKING:
+    from shared.lms.contexts import ReaderContext, WriterContext
+    from shared.lms.reader_port import Reader
+    from shared.lms.writer_port import Channel
+
+
+class RestDriver(Driver[MoodleSiteSettings]):
+    """Accounts, and completions as competency ratings. Moodle has no job assignments."""
+
+    name = "moodle-rest"
+    capabilities = (
+        Capability.ACCOUNTS
+        | Capability.LEARNING
+        | Capability.NEEDS_URL
+        | Capability.NEEDS_TLS
+        | Capability.VALIDATES_ACCOUNTS
+    )
+
+    async def create_writer(self, context: "WriterContext[MoodleSiteSettings]") -> "Channel":
+        from shared.lms.products.moodle.writer import MoodleRest
+
+        token = context.open_secret(context.settings.token_file)
+        return MoodleRest(context.settings, context.fields, token, transport=context.transport)
+
+    def validate(self, settings: MoodleSiteSettings) -> None:
+        if settings.token_file is None:
+            raise ValueError(f"driver '{self.name}' needs 'token_file'")
+
+    def is_set_up_for_learning(self, settings: MoodleSiteSettings) -> bool:
+        return settings.moodle.framework is not None
+
+    def list_secret_files(self, settings: MoodleSiteSettings) -> Mapping[str, Path | None]:
+        return {"token_file": settings.token_file}
+
+
+class CompletionFeed(Feed[MoodleSiteSettings]):
+    """Course completions from a custom report, whichever driver writes to the site."""
+
+    name = "moodle-completions"
+    reads = Reads.COMPLETIONS
+    file_prefix = "moodle-"  # older than the rule for prefixes; archived files and an index depend on it
+
+    def is_enabled(self, settings: MoodleSiteSettings, routing: Routing) -> bool:
+        return settings.moodle.completions.report is not None
+
+    def create_reader(self, context: "ReaderContext[MoodleSiteSettings]") -> "Reader":
+        from shared.lms.products.moodle.reader import CompletionReader
+
+        return CompletionReader(context)
+
+    def get_interval_seconds(self, settings: MoodleSiteSettings) -> float:
+        return settings.moodle.completions.every_minutes * 60.0
+
+    def get_lock(self, vpd: str, settings: MoodleSiteSettings) -> ReadLock:
+        """Moodle stores one filter for each token and report, so trusts that share a report must take turns."""
+        return ReadLock("", f"moodle:{settings.url}:{settings.moodle.completions.report}")
+
+    def list_secret_files(self, settings: MoodleSiteSettings) -> Mapping[str, Path | None]:
+        return {"token_file": settings.token_file}
+
+
+class CompetencyFeed(Feed[MoodleSiteSettings]):
+    """The competencies of the trust's framework, which mappings name as certifications."""
+
+    name = "moodle-competencies"
+    reads = Reads.CERTIFICATIONS
+
+    def is_enabled(self, settings: MoodleSiteSettings, routing: Routing) -> bool:
+        return routing.learning == RestDriver.name
+
+    def create_reader(self, context: "ReaderContext[MoodleSiteSettings]") -> "Reader":
+        from shared.lms.products.moodle.reader import CompetencyReader
+
+        return CompetencyReader(context)
+
+    def get_lock(self, vpd: str, settings: MoodleSiteSettings) -> None:
+        return None
+
+
+class Moodle(Product):
+    """Moodle."""
+
+    name = "moodle"
+    settings = MoodleSiteSettings
+    drivers = (RestDriver(),)
+    feeds = (CompletionFeed(), CompetencyFeed())
+
+    def validate(self, settings: MoodleSiteSettings, routing: Routing) -> None:
+        if routing.learning == RestDriver.name and settings.moodle.framework is None:
+            raise ValueError("driver 'moodle-rest' takes completions as competency ratings: set 'moodle.framework'")
+        if settings.moodle.completions.report and not (settings.has_private_url and settings.token_file):
+            raise ValueError("'moodle.completions' needs 'token_file' and a 'url' that begins with https:")

@@ -1,0 +1,57 @@
+"""Creates the writer of each Totara driver for one trust."""
+
+from shared.lms.contexts import WriterContext
+from shared.lms.driver_state import Storage
+from shared.lms.products.totara.completion_upload import state as upload_state
+from shared.lms.products.totara.completion_upload.writer import CompletionUpload
+from shared.lms.products.totara.drop_folder import make_slot
+from shared.lms.products.totara.graphql.writer import TotaraGraphql
+from shared.lms.products.totara.hr_import import state as import_state
+from shared.lms.products.totara.hr_import.writer import HrImport
+from shared.lms.products.totara.plugin_client import Plugin, plugin_of
+from shared.lms.products.totara.plugin_writer import TotaraPlugin
+from shared.lms.products.totara.settings import TotaraSiteSettings
+
+Context = WriterContext[TotaraSiteSettings]
+
+
+def create_graphql_writer(context: Context, *, has_plugin: bool) -> TotaraGraphql:
+    """Return the writer for the external API. It looks accounts up through the plugin where the site has it."""
+    return TotaraGraphql(
+        context.settings,
+        context.open_secret(context.settings.graphql.client_secret_file),
+        transport=context.transport,
+        plugin=_create_plugin_client(context) if has_plugin else None,
+        link=context.link,
+    )
+
+
+def create_plugin_writer(context: Context) -> TotaraPlugin:
+    """Return the writer for the plugin."""
+    return TotaraPlugin(_create_plugin_client(context), context.settings.time_zone)
+
+
+async def create_hr_import_writer(context: Context, storage: Storage) -> HrImport:
+    """Return the writer for HR Import, with its stored state."""
+    folder, hr_import = context.folder / "hr-import", context.settings.hr_import
+    for name in ("ready", "reports"):
+        (folder / name).mkdir(parents=True, exist_ok=True)
+    drop_folder = make_slot(hr_import.connection, folder / "ready", folder / "reports")
+    # The site's source has the trust's profile fields enabled, so every file needs them, even one of suspensions only.
+    columns = (*hr_import.columns, *(f"customfield_{field.to}" for field in context.fields))
+    settings = context.settings.model_copy(update={"hr_import": hr_import.model_copy(update={"columns": columns})})
+    state = await import_state.Memory.recall(storage, folder / "memory.json")
+    return HrImport(settings, drop_folder, context.clock, memory=state, held=context.records.held)
+
+
+async def create_upload_writer(context: Context, storage: Storage) -> CompletionUpload:
+    """Return the writer of completion upload files, with its stored state."""
+    folder, settings = context.folder / "completion-upload", context.settings.completion_upload
+    (folder / "ready").mkdir(parents=True, exist_ok=True)
+    drop_folder = make_slot(settings.connection, folder / "ready", folder / "ready")
+    state = await upload_state.Memory.recall(storage, folder / "memory.json")
+    return CompletionUpload(settings, context.vpd, drop_folder, context.clock, context.records.held, memory=state)
+
+
+def _create_plugin_client(context: Context) -> Plugin:
+    return plugin_of(context.settings, context.open_secret(context.settings.plugin_secret), context.transport)

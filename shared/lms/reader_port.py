@@ -1,0 +1,114 @@
+"""The inbound port: a reader asks an LMS what is new and gives it to a store that ``ingest`` implements.
+
+The store archives what it is given as files, which then take the same path as files that an LMS exports. A reader keeps
+no state between polls. It tracks its position either with a cursor or, for a report that has none, with the rows seen.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Protocol
+
+from shared.events import ListedCertification
+
+
+@dataclass(frozen=True, slots=True)
+class ReadCompletion:
+    """A completion in the LMS. ``reference`` is the same whenever the same completion is read."""
+
+    reference: str
+    user: str
+    """The account's idnumber."""
+    certification: str
+    completed_at: datetime
+    course: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class ReadStatus:
+    """A person's status in a certification, or a row of its history. Dates are ISO 8601 text, empty if unknown."""
+
+    user: str
+    certification: str
+    status: str
+    """One of ``shared.lms.files.STATUSES``, ``GONE`` or ``HISTORY``."""
+    completed_at: str = ""
+    expires_on: str = ""
+    window_opens_on: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Changes:
+    """The result of a read. It is stored in one transaction, so the cursor never runs ahead of the data."""
+
+    cursor: str | None = None
+    """Where the next read continues. None leaves the stored cursor unchanged."""
+    completions: Sequence[ReadCompletion] = ()
+    statuses: Sequence[ReadStatus] = ()
+    is_full: bool = False
+    """Whether ``statuses`` lists everyone, so that anyone missing is no longer assigned."""
+    certifications: Sequence[ListedCertification] | None = None
+    """All of the site's certifications. None if they were not read."""
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Row:
+    """A completion as a report shows it. ``shown`` is its time as printed, in any language and time zone."""
+
+    user: str
+    course: str
+    shown: str
+
+
+@dataclass(frozen=True, slots=True)
+class ReadSoFar:
+    """The epoch second up to which a report has been read, and when it was last read in full."""
+
+    high: int
+    full_at: datetime
+
+
+class ReaderStore(Protocol):
+    """The storage that ``ingest`` provides for one reader of one trust."""
+
+    async def load_cursor(self) -> str:
+        """Return the trust's cursor, empty at first. After a change of LMS it may be another product's."""
+        ...
+
+    async def save_changes(self, changes: Changes) -> None:
+        """Store all of the changes or, on an error, none."""
+        ...
+
+    async def load_report_progress(self, report: int) -> ReadSoFar | None:
+        """Return how far a report has been read, or None if it never was."""
+        ...
+
+    async def save_report_progress(self, report: int, progress: ReadSoFar) -> None:
+        """Store how far a report has been read."""
+        ...
+
+    async def find_unseen_rows(self, rows: Sequence[Row]) -> list[Row]:
+        """Return the rows that have not been saved before, sorted."""
+        ...
+
+    async def save_report_rows(self, completions: Mapping[Row, ReadCompletion]) -> None:
+        """Mark rows as seen and store their completions, in one transaction.
+
+        A completion that was stored before, when the report printed its time differently, is not stored again.
+        """
+        ...
+
+
+class Reader(Protocol):
+    """One poll of one trust's LMS."""
+
+    async def read(self) -> bool:
+        """Save what is new to the store. Return True if more is waiting, to be polled again at once.
+
+        Raises LmsUnavailableError, LmsBusyError, LmsMisconfiguredError or ConfigurationError; the poll is then retried.
+        """
+        ...
+
+    async def close(self) -> None:
+        """Close connections."""
+        ...
