@@ -142,9 +142,8 @@ class LmsSettings(_ProductSettings, _DriverChoice):
     def list_connections(self) -> dict[str, Connection]:
         """Return the file connections in use, by their key under ``lms``."""
         connections = {"connection": self.connection}
-        for driver in list_drivers():
-            if driver.name in self.drivers:
-                connections |= driver.list_connections(self)
+        for driver in self._list_drivers():
+            connections |= driver.list_connections(self)
         return connections
 
     def beside(self, folder: Path) -> Self:

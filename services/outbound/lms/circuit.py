@@ -7,6 +7,8 @@ person has had time to mend it. Work waits meanwhile, and nothing is given up fo
 from dataclasses import dataclass, replace
 from typing import Final
 
+from shared.backoff import compute_backoff
+
 FIRST_WAIT: Final = 0.5
 LONGEST_WAIT: Final = 300.0
 MISCONFIGURED_WAIT: Final = 600.0
@@ -28,7 +30,7 @@ class Circuit:
 
     def opened(self, now: float, code: str, retry_after_seconds: float | None = None) -> "Circuit":
         """The site was unavailable: wait twice as long as the last time, and at least as long as it asked."""
-        wait = min(LONGEST_WAIT, FIRST_WAIT * 2 ** min(self.failures, 20))
+        wait = compute_backoff(self.failures, FIRST_WAIT, LONGEST_WAIT)
         return Circuit(now + max(wait, retry_after_seconds or 0), self.failures + 1, code)
 
     def slowed(self, now: float, code: str, retry_after_seconds: float | None = None) -> "Circuit":

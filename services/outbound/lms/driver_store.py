@@ -7,6 +7,8 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from services.outbound.accounts import due
+from services.outbound.schema import SITE_MEMORY
+from shared.db.bulk import build_bulk_insert
 from shared.lms.driver_state import Entries
 from shared.lms.writer_port import Account
 
@@ -43,7 +45,7 @@ class SiteMemory:
     async def save(self, changed: Entries) -> None:
         """Keep all of this or, on an error, nothing of it."""
         said = {key: msgspec.json.encode(value).decode() for key, value in sorted(changed.items()) if value is not None}
-        entries: dict[str, Any] = {"keys": list(said), "said": list(said.values())}
+        entries: dict[str, Any] = {"key": list(said), "said": list(said.values())}
         async with self._engine.begin() as connection:
             await connection.execute(_KEEP, self._whose | entries)
             await connection.execute(_DROP, self._whose | {"keys": [key for key in changed if key not in said]})
@@ -51,11 +53,7 @@ class SiteMemory:
 
 _LOAD: Final = text("SELECT key, said FROM outbound.site_memory WHERE vpd = :vpd AND driver = :driver")
 
-_KEEP: Final = text("""
-INSERT INTO outbound.site_memory (vpd, driver, key, said) SELECT :vpd, :driver, key, CAST(said AS jsonb)
-FROM unnest(CAST(:keys AS text[]), CAST(:said AS text[])) AS t(key, said)
-ON CONFLICT (vpd, driver, key) DO UPDATE SET said = excluded.said
-""")
+_KEEP: Final = build_bulk_insert(SITE_MEMORY, ("key", "said"), scalars=("vpd", "driver"), on_conflict="update")
 
 _DROP: Final = text(
     "DELETE FROM outbound.site_memory WHERE vpd = :vpd AND driver = :driver AND key = ANY(CAST(:keys AS text[]))"

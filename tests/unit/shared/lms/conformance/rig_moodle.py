@@ -1,5 +1,6 @@
 """The Moodle face of the sandbox with the driver before it, for the suite that every driver of accounts passes."""
 
+import json
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
@@ -12,12 +13,13 @@ import httpx2
 
 from sandbox.moodle.http import create_app
 from sandbox.moodle.site import TOKEN, SandboxMoodle
+from shared.clock import FixedClock
 from shared.config.lms import LmsSettings
 from shared.lms.account_settings import FieldMapping
 from shared.lms.products.moodle.settings import MoodleSettings
 from shared.lms.products.moodle.writer import MoodleRest
 from shared.lms.writer_port import Candidate
-from tests.unit.shared.lms.conformance.rigs import Rig
+from tests.unit.shared.lms.conformance.rigs import LEARNER, OTHER_TRUSTS_LEARNER, LearningSite, Rig
 
 KNOWN = "known-account"
 LONDON = ZoneInfo("Europe/London")
@@ -86,7 +88,7 @@ async def moodle(site: SandboxMoodle, given: LmsSettings | None = None, *, token
 
 
 @asynccontextmanager
-async def moodle_rig(folder: Path) -> AsyncIterator[Rig]:
+async def open_account_rig(driver: str, folder: Path) -> AsyncIterator[Rig]:
     """The rig of the suite for all drivers. Profile fields: accounttype, dob, volunteer, esrnumber, ninumber."""
     async with moodle(furnished(folder)) as made:
 
@@ -133,3 +135,30 @@ def seen(site: SandboxMoodle, idnumber: str) -> Candidate | None:
 
 def _day(epoch: str) -> str:
     return datetime.fromtimestamp(int(epoch), UTC).astimezone(LONDON).date().isoformat()
+
+
+def create_learning_site(name: str, folder: Path, clock: FixedClock) -> LearningSite:
+    """Return a site for the driver and for both feeds."""
+    site = furnished(folder, clock=lambda: clock.now().timestamp())
+    framework = site.competencies.add_framework("CSTF")
+    competency, course = site.competencies.add(framework, "FIRE"), site.courses.add("FIRE")
+    users = [
+        site.add_account(username=key, firstname="A", lastname="B", email=f"{key}@trust.example", idnumber=key)
+        for key in (LEARNER.idnumber, OTHER_TRUSTS_LEARNER)
+    ]
+    (folder / "token").write_text(TOKEN)
+
+    def list_completion_days() -> list[str]:
+        return [json.loads(note)["completed"] for note in site.competencies.notes(users[0], competency)]
+
+    def set_outage(is_on: bool) -> None:
+        site.faults.state = "maintenance-page" if is_on else ""
+
+    def complete() -> None:
+        for user in users:
+            site.courses.enrol(course, user)
+            site.courses.do(course, user)
+
+    own = {"known_user": KNOWN, "framework": framework, "completions": {"report": site.reports.add()}}
+    lms = {"driver": "moodle-rest", "url": "https://moodle.example", "token_file": "token", "moodle": own}
+    return LearningSite(lms, httpx2.ASGITransport(create_app(site)), list_completion_days, set_outage, complete)

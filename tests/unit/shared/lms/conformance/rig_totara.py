@@ -1,11 +1,14 @@
 """The sandbox's Totara with either driver, for the conformance suite."""
 
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 
 import httpx2
 
+from sandbox.totara.certifications.file import UploadSettings
 from sandbox.totara.http import create_app
 from sandbox.totara.site import SandboxTotara
 from sandbox.totara.users import as_day
@@ -19,7 +22,7 @@ from shared.lms.products.totara.hr_import.writer import HrImport
 from shared.lms.products.totara.plugin_client import Plugin, plugin_of
 from shared.lms.products.totara.settings import GraphqlSettings, HrImportSettings
 from shared.lms.writer_port import Candidate, JobAssignment
-from tests.unit.shared.lms.conformance.rigs import Rig
+from tests.unit.shared.lms.conformance.rigs import LEARNER, OTHER_TRUSTS_LEARNER, LearningSite, Rig
 from tests.unit.shared.lms.memory_storage import Shelf
 
 GRAPHQL = LmsSettings(
@@ -195,3 +198,40 @@ def hr_import_rig(folder: Path) -> Rig:
 
 def _day(seconds: int | None) -> str:
     return datetime.fromtimestamp(seconds, LONDON).date().isoformat() if seconds else ""
+
+
+@asynccontextmanager
+async def open_account_rig(driver: str, folder: Path) -> AsyncIterator[Rig]:
+    rig = {"totara-graphql": graphql_rig, "totara-hr-import": hr_import_rig}[driver](folder)
+    yield rig
+    await rig.accounts.close()
+
+
+def create_learning_site(name: str, folder: Path, clock: FixedClock) -> LearningSite:
+    """Return a site for the plugin's driver and feed, or for completion upload."""
+    site = new_site(folder, clock)
+    site.add_certification("FIRE")
+    site.add_user(idnumber=LEARNER.idnumber, username=LEARNER.username)
+    site.add_user(idnumber=OTHER_TRUSTS_LEARNER, username="other")
+    (folder / "secret").write_text(site.settings.client_secret)
+
+    def list_completion_days() -> list[str]:
+        for path in sorted((folder / "completion-upload" / "ready").glob("esrbridge-*")):
+            site.upload_completions(path.read_bytes(), settings=UploadSettings(action=1, date_format="Y-m-d"))
+            path.unlink()
+            site.run_adhoc()
+        return [_day(row["completed"]) for row in (*site.completions(), *site.history()) if row["completed"]]
+
+    def set_outage(is_on: bool) -> None:
+        site.settings.out = is_on
+
+    def complete() -> None:
+        for username in (LEARNER.username, "other"):
+            site.assign(username, "FIRE")
+            site.learner_completes(username, "FIRE")
+
+    if name == "totara-completion-upload":
+        return LearningSite({"routes": {"learning": name}}, None, list_completion_days)
+    client = {"client_id": site.settings.client_id, "client_secret_file": "secret"}
+    lms = {"driver": "totara-plugin", "url": "https://totara.example", "graphql": client}
+    return LearningSite(lms, httpx2.ASGITransport(create_app(site)), list_completion_days, set_outage, complete)

@@ -1,10 +1,30 @@
-"""What the conformance suite of LMS drivers needs of each site: the driver, and the truth on the other side."""
+"""What the conformance suite needs from each product's harness, ``rig_<product>.py`` in this folder.
+
+``open_account_rig(driver, folder)`` is an async context manager that yields a ``Rig`` for a driver of accounts.
+``create_learning_site(name, folder, clock)`` returns a ``LearningSite`` for a driver of learning or for a feed.
+"""
 
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
+from datetime import datetime
+from importlib import import_module
+from pathlib import Path
+from types import ModuleType
 from typing import Any
 
-from shared.lms.writer_port import Accounts, Candidate, JobAssignment, Jobs
+import httpx2
+import pytest
+
+from shared.clock import LONDON
+from shared.config.lms import LmsSettings
+from shared.lms.product import Capability
+from shared.lms.registry import PRODUCTS, list_drivers
+from shared.lms.writer_port import Account, Accounts, Candidate, JobAssignment, Jobs
+
+VPD = "999"
+NOW = datetime(2026, 11, 22, 6, tzinfo=LONDON)
+LEARNER = Account("999-1", "fern", "Fern", "Sampleton", "fern@trust.example", "PERM")
+OTHER_TRUSTS_LEARNER = "998-1"
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,9 +42,41 @@ class Rig:
     """The job assignments of the account with this idnumber."""
     number_of_accounts: Callable[[], int]
     """All accounts of the site, the site's own (administrator, service account) left out."""
-    outage: Callable[[bool], None]
-    """The site is away, or back."""
+    outage: Callable[[bool], None] | None
+    """Starts or ends an outage. None only for a driver that writes to a local folder."""
     lose_next_reply: Callable[[], None] | None
-    """The next writing call is done, but its reply does not arrive. None where a channel has no replies."""
+    """The next writing call is done, but its reply does not arrive. Needed with ``NEEDS_TLS``."""
     answers_at_once: bool = True
     """Whether answers tell the outcome; else they are "accepted", and ``news`` tells after ``settle``."""
+
+
+@dataclass(frozen=True, slots=True)
+class LearningSite:
+    """A site with certification ``FIRE`` and the account ``LEARNER``, for a driver of learning or for a feed."""
+
+    lms: dict[str, Any]
+    """The section ``lms`` of ``bridge.yaml``. Paths are relative to the test's folder."""
+    transport: httpx2.AsyncBaseTransport | None
+    list_completion_days: Callable[[], list[str]]
+    """Lets the site process what it was sent, then returns the ISO days of the learner's completions."""
+    outage: Callable[[bool], None] | None = None
+    """Needed for a driver with ``NEEDS_URL`` and for a feed."""
+    complete: Callable[[], None] | None = None
+    """Has ``LEARNER`` and ``OTHER_TRUSTS_LEARNER`` complete ``FIRE`` now. Needed for a feed."""
+
+    def load_settings(self, folder: Path) -> LmsSettings:
+        return LmsSettings.model_validate(self.lms).beside(folder)
+
+
+def list_driver_names(capabilities: Capability) -> list[str]:
+    """Return the registered drivers that declare all of these capabilities."""
+    return [driver.name for driver in list_drivers() if capabilities in driver.capabilities]
+
+
+def load_harness(name: str) -> ModuleType:
+    """Return the harness of the product that has this driver or feed. Fails the test if there is none."""
+    (product,) = [product for product in PRODUCTS if name in [part.name for part in (*product.drivers, *product.feeds)]]
+    module = f"tests.unit.shared.lms.conformance.rig_{product.name}"
+    if not Path(__file__).with_name(f"rig_{product.name}.py").exists():
+        pytest.fail(f"Product '{product.name}' has no conformance harness. Write {module}; see docs/adding-an-lms.md.")
+    return import_module(module)

@@ -1,4 +1,4 @@
-"""What every driver that speaks to a real product promises, run against each on the site it was made for."""
+"""What every registered driver of accounts promises, according to the capabilities it declares."""
 
 from collections.abc import AsyncIterator
 from dataclasses import replace
@@ -7,10 +7,9 @@ from pathlib import Path
 import pytest
 
 from shared.errors import LmsUnavailableError
-from shared.lms.writer_port import Account, Answer, JobAssignment, ProfileField, Sought
-from tests.unit.shared.lms.conformance.rig_moodle import moodle_rig
-from tests.unit.shared.lms.conformance.rig_totara import graphql_rig, hr_import_rig
-from tests.unit.shared.lms.conformance.rigs import Rig
+from shared.lms.product import Capability
+from shared.lms.writer_port import Account, Answer, JobAssignment, ProfileField, Sought, TellsLater
+from tests.unit.shared.lms.conformance.rigs import Rig, list_driver_names, load_harness
 
 FERN = Account(
     "999-9000001",
@@ -29,20 +28,21 @@ HIRED = replace(
     account_type="PERM",
     fields=(ProfileField("accounttype", "PERM", "menu"), ProfileField("ninumber", "QQ123456A")),
 )
-DRIVERS = ("moodle-rest", "totara-graphql", "totara-hr-import")
+
+every_driver = pytest.mark.parametrize("driver", list_driver_names(Capability.ACCOUNTS))
+validating_drivers = pytest.mark.parametrize("driver", list_driver_names(Capability.VALIDATES_ACCOUNTS))
+production_api_drivers = pytest.mark.parametrize(
+    "driver", list_driver_names(Capability.ACCOUNTS | Capability.NEEDS_TLS)
+)
+http_drivers = pytest.mark.parametrize("driver", list_driver_names(Capability.ACCOUNTS | Capability.NEEDS_URL))
+job_drivers = pytest.mark.parametrize("driver", list_driver_names(Capability.JOBS))
 
 
-@pytest.fixture(params=DRIVERS)
-async def rig(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[Rig]:
-    if request.param == "moodle-rest":
-        async with moodle_rig(tmp_path) as made:
-            assert await made.accounts.check() == []
-            yield made
-        return
-    made = graphql_rig(tmp_path) if request.param == "totara-graphql" else hr_import_rig(tmp_path)
-    assert await made.accounts.check() == []
-    yield made
-    await made.accounts.close()
+@pytest.fixture
+async def rig(driver: str, tmp_path: Path) -> AsyncIterator[Rig]:
+    async with load_harness(driver).open_account_rig(driver, tmp_path) as rig:
+        assert await rig.accounts.check() == []
+        yield rig
 
 
 async def outcome(rig: Rig, answers: list[Answer]) -> list[str]:
@@ -51,16 +51,20 @@ async def outcome(rig: Rig, answers: list[Answer]) -> list[str]:
     if rig.answers_at_once:
         assert {answer.status for answer in answers} <= {"applied", "rejected"}
         return [answer.status for answer in answers]
+    if not isinstance(rig.accounts, TellsLater):
+        return ["applied" if answer.taken else "rejected" for answer in answers]
     told = {one.answer.status for one in await rig.accounts.news()}
     await rig.accounts.noted()
     assert told <= {"applied", "rejected"}
     return ["applied" if answer.taken and "rejected" not in told else "rejected" for answer in answers]
 
 
+@every_driver
 async def test_a_site_that_is_set_up_as_described_has_no_findings(rig: Rig) -> None:
     assert await rig.accounts.check() == []
 
 
+@every_driver
 async def test_an_account_is_made_as_it_was_asked_for(rig: Rig) -> None:
     assert await outcome(rig, await rig.accounts.ensure_account([FERN])) == ["applied"]
     seen = rig.seen(FERN.idnumber)
@@ -74,6 +78,7 @@ async def test_an_account_is_made_as_it_was_asked_for(rig: Rig) -> None:
     assert (seen.fields["accounttype"], seen.fields["ninumber"], seen.suspended) == ("TEMP", "QQ123456A", False)
 
 
+@every_driver
 async def test_names_are_kept_letter_by_letter(rig: Rig) -> None:
     await outcome(rig, await rig.accounts.ensure_account([ZOE]))
     seen = rig.seen(ZOE.idnumber)
@@ -81,6 +86,7 @@ async def test_names_are_kept_letter_by_letter(rig: Rig) -> None:
     assert seen.first_name == "Zo\u00eb"
 
 
+@every_driver
 async def test_asked_again_nothing_is_made_twice(rig: Rig) -> None:
     before = rig.number_of_accounts()
     await outcome(rig, await rig.accounts.ensure_account([FERN]))
@@ -88,6 +94,7 @@ async def test_asked_again_nothing_is_made_twice(rig: Rig) -> None:
     assert rig.number_of_accounts() == before + 1
 
 
+@every_driver
 async def test_hiring_changes_the_same_account(rig: Rig) -> None:
     before = rig.number_of_accounts()
     await outcome(rig, await rig.accounts.ensure_account([FERN]))
@@ -98,6 +105,7 @@ async def test_hiring_changes_the_same_account(rig: Rig) -> None:
     assert rig.number_of_accounts() == before + 1
 
 
+@every_driver
 async def test_suspending_and_reactivating_can_be_repeated_and_keep_everything(rig: Rig) -> None:
     await outcome(rig, await rig.accounts.ensure_account([FERN]))
     for _ in range(2):
@@ -112,6 +120,7 @@ async def test_suspending_and_reactivating_can_be_repeated_and_keep_everything(r
         assert (opened.suspended, opened.email) == (False, FERN.email)
 
 
+@validating_drivers
 async def test_one_that_is_refused_does_not_stop_the_others(rig: Rig) -> None:
     impossible = replace(ZOE, email="no address at all")
     answers = await rig.accounts.ensure_account([impossible, FERN])
@@ -135,6 +144,7 @@ async def test_one_that_is_refused_does_not_stop_the_others(rig: Rig) -> None:
     ],
     ids=["no user name", "long user name", "blank name", "long name", "no address", "long key", "NUL"],
 )
+@validating_drivers
 async def test_what_a_site_would_spoil_is_refused_before_it_is_sent(rig: Rig, wrong: Account) -> None:
     before = rig.number_of_accounts()
     (answer,) = await rig.accounts.ensure_account([wrong])
@@ -143,6 +153,7 @@ async def test_what_a_site_would_spoil_is_refused_before_it_is_sent(rig: Rig, wr
     assert rig.number_of_accounts() == before
 
 
+@every_driver
 async def test_an_empty_batch_has_no_answers(rig: Rig) -> None:
     assert await rig.accounts.ensure_account([]) == []
     assert await rig.accounts.update_account([]) == []
@@ -151,7 +162,11 @@ async def test_an_empty_batch_has_no_answers(rig: Rig) -> None:
     assert await rig.accounts.candidates([]) == []
 
 
+@every_driver
 async def test_while_the_site_is_away_nothing_is_lost_and_nothing_is_refused(rig: Rig) -> None:
+    if rig.outage is None:
+        assert not rig.answers_at_once
+        return
     rig.outage(True)
     with pytest.raises(LmsUnavailableError):
         await rig.accounts.ensure_account([FERN])
@@ -159,10 +174,8 @@ async def test_while_the_site_is_away_nothing_is_lost_and_nothing_is_refused(rig
     assert await outcome(rig, await rig.accounts.ensure_account([FERN])) == ["applied"]
 
 
+@production_api_drivers
 async def test_a_reply_that_is_lost_leaves_the_outcome_unknown_and_makes_nobody_twice(rig: Rig) -> None:
-    if rig.lose_next_reply is None:
-        assert not rig.answers_at_once  # a channel of files has no replies that could be lost
-        return
     before = rig.number_of_accounts()
     rig.lose_next_reply()
     (lost,) = await rig.accounts.ensure_account([FERN])
@@ -173,6 +186,7 @@ async def test_a_reply_that_is_lost_leaves_the_outcome_unknown_and_makes_nobody_
     assert rig.number_of_accounts() == before + 1
 
 
+@every_driver
 async def test_an_account_of_other_making_is_found_and_can_be_taken_over(rig: Rig) -> None:
     if not rig.answers_at_once:
         assert await rig.accounts.candidates([Sought("999-9000001", last_name="Mockford")]) == [[]]
@@ -188,9 +202,8 @@ async def test_an_account_of_other_making_is_found_and_can_be_taken_over(rig: Ri
     assert seen.lms_id == found.lms_id
 
 
+@http_drivers
 async def test_an_account_that_was_taken_over_can_be_given_back(rig: Rig) -> None:
-    if not rig.answers_at_once:
-        return
     await rig.accounts.ensure_account([replace(ZOE, idnumber="by-hand")])
     made = rig.seen("by-hand")
     assert made is not None
@@ -199,6 +212,7 @@ async def test_an_account_that_was_taken_over_can_be_given_back(rig: Rig) -> Non
     assert (rig.seen("by-hand"), rig.seen(ZOE.idnumber)) == (made, None)
 
 
+@validating_drivers
 async def test_a_user_name_that_somebody_else_has_is_refused_by_that_name(rig: Rig) -> None:
     await outcome(rig, await rig.accounts.ensure_account([ZOE]))
     clash = replace(FERN, username=ZOE.username)
@@ -217,9 +231,8 @@ async def test_a_user_name_that_somebody_else_has_is_refused_by_that_name(rig: R
 PORTER = JobAssignment("999-41", FERN.idnumber, "Porter", start="2026-01-05", organisation="O1", position="P1")
 
 
+@job_drivers
 async def test_a_job_is_made_changed_and_taken_away(rig: Rig) -> None:
-    if rig.jobs is None:
-        return
     await outcome(rig, await rig.accounts.ensure_account([FERN]))
     assert (await rig.jobs.put_job_assignment([PORTER]))[0].taken
     await rig.settle()
@@ -233,9 +246,8 @@ async def test_a_job_is_made_changed_and_taken_away(rig: Rig) -> None:
     assert rig.seen_jobs(FERN.idnumber) == []
 
 
+@job_drivers
 async def test_a_job_has_the_manager_it_names(rig: Rig) -> None:
-    if rig.jobs is None:
-        return
     await outcome(rig, await rig.accounts.ensure_account([FERN, ZOE]))
     head = JobAssignment("999-42", ZOE.idnumber, "Head Porter", start="2026-01-05")
     managed = replace(PORTER, manager=ZOE.idnumber, manager_job="999-42")

@@ -1,0 +1,64 @@
+"""The conformance harness of driver ``files``: a stand-in for whoever loads its files into an LMS."""
+
+import csv
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager
+from dataclasses import replace
+from pathlib import Path
+
+from shared.clock import FixedClock
+from shared.lms.products.files.writer import FilesDriver
+from shared.lms.writer_port import Candidate, JobAssignment
+from tests.unit.shared.lms.conformance.rigs import NOW, VPD, LearningSite, Rig
+
+
+def consume(folder: Path) -> Iterator[tuple[str, dict[str, str]]]:
+    """Yield the operation and content of each row in the folder's files, and delete the files."""
+    for path in sorted(folder.glob("*.csv")):
+        for row in csv.DictReader(path.read_text("utf-8").splitlines()):
+            yield path.name.partition(f"_{VPD}_")[0], row
+        path.unlink()
+
+
+@asynccontextmanager
+async def open_account_rig(driver: str, folder: Path) -> AsyncIterator[Rig]:
+    accounts: dict[str, Candidate] = {}
+    jobs: dict[str, JobAssignment] = {}
+
+    async def load_files() -> None:
+        for operation, row in consume(folder):
+            key = row["idnumber"]
+            if operation in ("ensure_account", "update_account"):
+                fields = {name.removeprefix("profile_"): value for name, value in row.items()}
+                names = row["username"], row["firstname"], row["lastname"]
+                accounts[key] = Candidate(key, key, *names, row["email"], fields=fields)
+            elif operation in ("suspend", "reactivate"):
+                accounts[key] = replace(accounts[key], suspended=operation == "suspend")
+            elif operation == "put_job_assignment":
+                jobs[key] = JobAssignment(*row.values())
+            elif operation == "remove_job_assignment":
+                jobs.pop(key, None)
+
+    writer = FilesDriver(folder, VPD, FixedClock(NOW))
+    yield Rig(
+        accounts=writer,
+        jobs=writer,
+        settle=load_files,
+        seen=accounts.get,
+        seen_jobs=lambda idnumber: [job for job in jobs.values() if job.account == idnumber],
+        number_of_accounts=lambda: len(accounts),
+        outage=None,
+        lose_next_reply=None,
+        answers_at_once=False,
+    )
+
+
+def create_learning_site(name: str, folder: Path, clock: FixedClock) -> LearningSite:
+    days: set[str] = set()
+
+    def list_completion_days() -> list[str]:
+        for operation, row in consume(folder / "to-lms"):
+            (days.add if operation == "record_completion" else days.discard)(row["completed_on"])
+        return sorted(days)
+
+    return LearningSite({"driver": name}, None, list_completion_days)
