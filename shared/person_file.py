@@ -15,9 +15,10 @@ from fastapi import APIRouter, Path
 from sqlalchemy import ColumnElement, Table, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from shared.contracts import common
 from shared.db.engine import Reader
+from shared.service.routing import Vpd, handle
 
-Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
 PersonId = Annotated[str, Path(min_length=1, max_length=60, pattern=r"^[^\x00]+$")]
 
 FOR_EVER: Final = "until the owner of the database deletes it; the bridge forgets nobody by itself"
@@ -95,9 +96,9 @@ def with_file(router: APIRouter, service: str, reader: Reader, held: Sequence[He
     both = APIRouter()
     both.include_router(router)
 
-    @both.get("/v1/trusts/{vpd}/people/{person_id:path}/file", tags=["one person's file"])
-    async def file(vpd: Vpd, person_id: PersonId) -> dict[str, Any]:
-        """Everything this service holds of one person, values included; no sections when it holds nothing."""
+    @handle(both, common.GET_PERSONAL_DATA, tags=["one person's file"])
+    async def get_personal_data(vpd: Vpd, person_id: PersonId) -> dict[str, Any]:
+        """Export everything that this service stores about a person, unmasked. Empty tables are left out."""
         async with reader.trust(vpd) as connection:
             return {"service": service, "sections": await sections(connection, vpd, person_id, held)}
 

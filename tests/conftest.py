@@ -13,6 +13,7 @@ pytest_plugins = [
     "pytester",
     "tests.support.prerequisites",
     "tests.support.brokers",
+    "tests.support.contracts",
     "tests.support.databases",
     "tests.support.embedded",
     "tests.support.scheduling",

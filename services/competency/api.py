@@ -1,47 +1,22 @@
-"""API of ``competency``: what was decided, and the mappings it was decided by."""
+"""The API of ``competency``: its decisions, and the mappings that they follow."""
 
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
-from datetime import date
-from typing import Annotated, Any
-
-from fastapi import APIRouter, HTTPException, Path, Query
-from pydantic import BaseModel, Field
+from fastapi import APIRouter
 
 from services.competency import queue, store, views
 from services.competency.comparison import store as comparisons
 from services.competency.mappings import versions
 from services.competency.mappings.desk import MappingDesk
 from shared.config.mappings import from_json
+from shared.contracts import competency, mappings
+from shared.contracts.base import Counts, Reason
 from shared.db.engine import Reader
-from shared.errors import DecisionError
-
-Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
-Limit = Annotated[int, Query(ge=0, le=1000)]
-
-
-class Reason(BaseModel):
-    """Who decides, and why."""
-
-    who: str = Field(min_length=1, max_length=100)
-    why: str = Field(min_length=1, max_length=1000)
-
-
-class Draft(Reason):
-    """A whole set of mappings, in the form that ``docs/mapping.md`` describes."""
-
-    content: dict[str, Any]
-
-
-class Applied(Reason):
-    """When a draft comes into force; today when no day is said."""
-
-    day: date | None = None
+from shared.json_types import Json
+from shared.service.routing import Vpd, handle
 
 
 def make_router(reader: Reader, desk: MappingDesk) -> APIRouter:
     """Return the routes."""
-    router = APIRouter(prefix="/v1/trusts/{vpd}", tags=["competency"])
+    router = APIRouter(tags=["competency"])
     _add_decisions(router, reader)
     _add_mappings(router, reader, desk)
     _add_draft(router, desk)
@@ -49,125 +24,104 @@ def make_router(reader: Reader, desk: MappingDesk) -> APIRouter:
 
 
 def _add_decisions(router: APIRouter, reader: Reader) -> None:
-
-    @router.get("/decisions/summary")
-    async def summary(vpd: Vpd) -> dict[str, int]:
-        """How many achievements and completions have which verdict."""
+    @handle(router, competency.COUNT_DECISIONS)
+    async def count_decisions(vpd: Vpd) -> Counts:
+        """Count achievements and completions by verdict."""
         async with reader.trust(vpd) as connection:
             return await store.count_by_verdict(connection, vpd)
 
-    @router.get("/people/{person_id}/decisions")
-    async def explain(vpd: Vpd, person_id: str) -> list[dict[str, Any]]:
-        """What was decided on everything a person has learnt, and why."""
+    @handle(router, competency.LIST_DECISIONS)
+    async def list_decisions(vpd: Vpd, person_id: str) -> list[Json]:
+        """List the decisions on a person's training, with their reasons."""
         async with reader.trust(vpd) as connection:
             return await views.explain(connection, vpd, person_id)
 
-    @router.get("/comparison")
-    async def comparison(vpd: Vpd, limit: Limit = 100) -> dict[str, Any]:
-        """What ESR's last full file shows otherwise than ESR had confirmed it; see docs/confirmations.md."""
+    @handle(router, competency.GET_COMPARISON)
+    async def get_comparison(vpd: Vpd, query: competency.SampleQuery) -> Json:
+        """Show where ESR's latest full file differs from what ESR confirmed; see docs/confirmations.md."""
         async with reader.trust(vpd) as connection:
-            return await comparisons.listing(connection, vpd, limit)
+            return await comparisons.listing(connection, vpd, query.limit)
 
-    @router.get("/parked")
-    async def parked(vpd: Vpd) -> list[dict[str, Any]]:
-        """What waits for its person or its competence, with file and line."""
+    @handle(router, competency.LIST_PARKED)
+    async def list_parked(vpd: Vpd) -> list[Json]:
+        """List the records that are waiting for their person or competence."""
         async with reader.trust(vpd) as connection:
             return await store.parked(connection, vpd)
 
 
 def _add_mappings(router: APIRouter, reader: Reader, desk: MappingDesk) -> None:
+    @handle(router, mappings.GET_MAPPINGS)
+    async def get_mappings(vpd: Vpd) -> Json:
+        """Show the active mappings, the scheduled version and the draft."""
+        return await desk.show(vpd)
 
-    @router.get("/mappings")
-    async def mappings(vpd: Vpd) -> dict[str, Any]:
-        """The mappings in force, what will be in force later, and the draft."""
-        async with _refusals():
-            return await desk.show(vpd)
+    @handle(router, mappings.GET_VERSION)
+    async def get_version(vpd: Vpd, number: int) -> Json:
+        """Show the content of a version, as described in docs/mapping.md."""
+        return await desk.version(vpd, number)
 
-    @router.get("/mappings/versions/{number}")
-    async def version(vpd: Vpd, number: int) -> dict[str, Any]:
-        """What one version says."""
-        async with _refusals():
-            return await desk.version(vpd, number)
-
-    @router.get("/mappings/history")
-    async def history(vpd: Vpd) -> list[dict[str, Any]]:
-        """What was done with mappings, newest first, by whom and why."""
+    @handle(router, mappings.LIST_HISTORY)
+    async def list_history(vpd: Vpd) -> list[Json]:
+        """List the changes to the mappings, newest first."""
         async with reader.trust(vpd) as connection:
             return await versions.history(connection, vpd)
 
-    @router.get("/mappings/missing")
-    async def missing(vpd: Vpd) -> list[dict[str, Any]]:
-        """What arrived and no mapping covers, most frequent first."""
+    @handle(router, mappings.LIST_UNMAPPED)
+    async def list_unmapped(vpd: Vpd) -> list[Json]:
+        """List the training that no mapping covers, most frequent first."""
         async with reader.trust(vpd) as connection:
             return await queue.missing(connection, vpd)
 
-    @router.get("/mappings/warnings")
-    async def warnings(vpd: Vpd, limit: Limit = 100) -> dict[str, Any]:
-        """Where ESR and the LMS come to different dates; codes as in docs/renewal.md."""
+    @handle(router, mappings.LIST_WARNINGS)
+    async def list_warnings(vpd: Vpd, query: competency.SampleQuery) -> Json:
+        """List where ESR and the LMS reach different dates. The codes are in docs/renewal.md."""
         async with reader.trust(vpd) as connection:
-            return await views.warnings(connection, vpd, limit)
+            return await views.warnings(connection, vpd, query.limit)
 
-    @router.get("/mappings/certifications")
-    async def certifications(vpd: Vpd) -> list[dict[str, Any]]:
-        """The LMS's certifications with their renewal, where the LMS tells of them, and what is mapped to each."""
-        async with _refusals():
-            return await desk.certifications(vpd)
+    @handle(router, mappings.LIST_CERTIFICATIONS)
+    async def list_certifications(vpd: Vpd) -> list[Json]:
+        """List the certifications that the LMS reports, with their renewal and what is mapped to each."""
+        return await desk.certifications(vpd)
 
-    @router.get("/mappings/proposal")
-    async def proposal(vpd: Vpd) -> dict[str, Any]:
-        """What is not mapped yet, with the certification that fits each and why, and all there are to choose from."""
-        async with _refusals():
-            return await desk.proposal(vpd)
+    @handle(router, mappings.GET_PROPOSAL)
+    async def get_proposal(vpd: Vpd) -> Json:
+        """Propose a certification for each unmapped competence, and list all that can be chosen."""
+        return await desk.proposal(vpd)
 
-    @router.get("/mappings/definitions")
-    async def definitions(vpd: Vpd) -> list[dict[str, Any]]:
-        """ESR's competence definitions, with subject and level where they are of the CSTF."""
+    @handle(router, mappings.LIST_DEFINITIONS)
+    async def list_definitions(vpd: Vpd) -> list[Json]:
+        """List ESR's competences, with subject and level for those of the CSTF."""
         async with reader.trust(vpd) as connection:
             return await views.definitions(connection, vpd)
 
 
 def _add_draft(router: APIRouter, desk: MappingDesk) -> None:
+    @handle(router, mappings.SAVE_DRAFT)
+    async def save_draft(vpd: Vpd, body: mappings.DraftRequest) -> Json:
+        """Start a draft, or replace its content."""
+        return await desk.draft(vpd, from_json(body.content), body.who, body.why)
 
-    @router.post("/mappings/draft")
-    async def draft(vpd: Vpd, said: Draft) -> dict[str, Any]:
-        """Begin a draft, or put another content into it."""
-        async with _refusals():
-            return await desk.draft(vpd, from_json(said.content), said.who, said.why)
+    @handle(router, mappings.DISCARD_DRAFT)
+    async def discard_draft(vpd: Vpd, body: Reason) -> Json:
+        """Discard the draft."""
+        return await desk.discard(vpd, body.who, body.why)
 
-    @router.post("/mappings/discard")
-    async def discard(vpd: Vpd, said: Reason) -> dict[str, Any]:
-        """Throw the draft away."""
-        async with _refusals():
-            return await desk.discard(vpd, said.who, said.why)
+    @handle(router, mappings.CHECK_DRAFT)
+    async def check_draft(vpd: Vpd) -> Json:
+        """Validate the draft, or the active mappings if there is no draft."""
+        return await desk.check(vpd)
 
-    @router.get("/mappings/check")
-    async def check(vpd: Vpd) -> dict[str, Any]:
-        """What is wrong with the draft, or with what is in force when there is none."""
-        async with _refusals():
-            return await desk.check(vpd)
+    @handle(router, mappings.PREVIEW_DRAFT)
+    async def preview_draft(vpd: Vpd, query: mappings.PreviewQuery) -> Json:
+        """Show whose training would change if the draft were applied."""
+        return await desk.preview(vpd, query.limit)
 
-    @router.get("/mappings/preview")
-    async def preview(vpd: Vpd, limit: Limit = 10) -> dict[str, Any]:
-        """Whom applying the draft would change, and how."""
-        async with _refusals():
-            return await desk.preview(vpd, limit)
+    @handle(router, mappings.APPLY_DRAFT)
+    async def apply_draft(vpd: Vpd, body: mappings.ApplyRequest) -> Json:
+        """Apply the draft. The affected people are then derived again."""
+        return await desk.apply(vpd, body.who, body.why, body.day)
 
-    @router.post("/mappings/apply", status_code=202)
-    async def apply(vpd: Vpd, said: Applied) -> dict[str, Any]:
-        """Put the draft into force; those concerned are decided for again soon."""
-        async with _refusals():
-            return await desk.apply(vpd, said.who, said.why, said.day)
-
-    @router.post("/mappings/undo", status_code=202)
-    async def undo(vpd: Vpd, said: Reason) -> dict[str, Any]:
-        """Go back to the version before."""
-        async with _refusals():
-            return await desk.undo(vpd, said.who, said.why)
-
-
-@asynccontextmanager
-async def _refusals() -> AsyncIterator[None]:
-    try:
-        yield
-    except DecisionError as error:
-        raise HTTPException(409, str(error)) from error
+    @handle(router, mappings.UNDO_VERSION)
+    async def undo_version(vpd: Vpd, body: Reason) -> Json:
+        """Go back to the previous version."""
+        return await desk.undo(vpd, body.who, body.why)

@@ -1,113 +1,93 @@
-"""Read API of ``confirmations``: items, the ledger, files, nights, refusals and odd answers. Names are nowhere."""
+"""The read-only API of ``confirmations``: items, the ledger, files, nights, refusals and anomalies."""
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from datetime import date
-from typing import Annotated, Any, Literal
+from typing import Final
 
-from fastapi import APIRouter, HTTPException, Path, Query
+from fastapi import APIRouter, HTTPException
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations import store
 from services.confirmations.ledger import completions as ledger
 from services.confirmations.ledger import figures
-from shared.choices import MOST_LIVES
 from shared.config import BridgeConfig
+from shared.contracts import confirmations as contract
+from shared.contracts.base import Counts
 from shared.db.engine import Reader
+from shared.json_types import Json
+from shared.service.routing import Vpd, handle
 
-Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
-Name = Annotated[str | None, Query(max_length=255, pattern=r"^[^\x00]*$")]
-After = Annotated[str, Query(max_length=600, pattern=r"^[^\x00]*$", description="``next`` of the page before.")]
-Limit = Annotated[int, Query(ge=1, le=store.MOST)]
-Lives = Annotated[int, Query(ge=1, le=MOST_LIVES)]
-State = Literal["open", "confirmed", "rejected"]
+_FILTER_COLUMNS: Final = {
+    "state": "state", "file": "sent_file", "reference": "reference", "person_id": "person_id", "key": "key",
+    "code": "code",
+}  # fmt: skip
 
 
 def make_router(reader: Reader, config: BridgeConfig) -> APIRouter:
     """Return the routes."""
-    router = APIRouter(prefix="/v1/trusts/{vpd}", tags=["confirmations"])
-    _add_items(router, reader)
-    _add_ledger(router, reader, config)
-    _add_sums(router, reader)
+    router = APIRouter(tags=["confirmations"])
+    _add_items(router, reader, config)
+    _add_totals(router, reader)
     return router
 
 
-def _add_items(router: APIRouter, reader: Reader) -> None:
-    @router.get("/completions/summary")
-    async def summary(vpd: Vpd) -> dict[str, int]:
-        """How many items are open, confirmed and rejected."""
+def _add_items(router: APIRouter, reader: Reader, config: BridgeConfig) -> None:
+    @handle(router, contract.COUNT_ITEMS)
+    async def count_items(vpd: Vpd) -> Counts:
+        """Count the items that are open, confirmed and rejected."""
         async with reader.trust(vpd) as connection:
             return await store.count_by_state(connection, vpd)
 
-    @router.get("/completions")
-    async def completions(
-        vpd: Vpd,
-        state: State | None = None,
-        file: Name = None,
-        reference: Name = None,
-        person_id: Name = None,
-        key: Name = None,
-        code: Name = None,
-        overdue: bool = False,
-        after: After = "",
-        limit: Limit = store.MOST,
-    ) -> list[dict[str, Any]]:
-        """Items sent to ESR and where they stand, in pages: the next one is after ``<file>~<position>`` of the last.
+    @handle(router, contract.LIST_ITEMS)
+    async def list_items(vpd: Vpd, query: contract.ItemQuery) -> list[Json]:
+        """List the items sent to ESR. For the next page, set ``after`` to ``<file>~<position>`` of the last.
 
-        ``overdue``: only those that ESR should have answered by now and that were not sent again since.
+        ``overdue`` lists only items that ESR should have confirmed by now, and that have not been sent again.
         """
-        asked = _asked(state=state, sent_file=file, reference=reference, person_id=person_id, key=key, code=code)
         async with _reading(reader, vpd) as connection:
-            return (await store.page(connection, vpd, asked, after, limit, overdue=overdue))[0]
+            items, _ = await store.page(
+                connection, vpd, _get_filters(query), query.after, query.limit, overdue=query.overdue
+            )
+        return items
 
-
-def _add_ledger(router: APIRouter, reader: Reader, config: BridgeConfig) -> None:
-    @router.get("/completions/ledger")
-    async def lives(
-        vpd: Vpd,
-        person_id: Name = None,
-        key: Name = None,
-        reference: Name = None,
-        file: Name = None,
-        after: After = "",
-        limit: Lives = 50,
-    ) -> dict[str, Any]:
-        """Completions from the LMS's word to where they stand now, with every item and answer, in pages."""
-        asked = _asked(person_id=person_id, key=key, reference=reference, sent_file=file)
+    @handle(router, contract.GET_LEDGER)
+    async def get_ledger(vpd: Vpd, query: contract.LedgerQuery) -> Json:
+        """List completions from the LMS's report to their current status, with every item and confirmation."""
+        trust = config.last_said_of(vpd)
         async with _reading(reader, vpd) as connection:
-            return await ledger.ledger(connection, vpd, asked, config.last_said_of(vpd), after, limit)
+            return await ledger.ledger(connection, vpd, _get_filters(query), trust, query.after, query.limit)
 
 
-def _add_sums(router: APIRouter, reader: Reader) -> None:
-    @router.get("/completions/files")
-    async def files(vpd: Vpd, file: Name = None, after: After = "", limit: Limit = 100) -> dict[str, Any]:
-        """Each completion file: sent = confirmed + refused + open, and what is open by reference; newest first."""
+def _add_totals(router: APIRouter, reader: Reader) -> None:
+    @handle(router, contract.LIST_SENT_FILES)
+    async def list_sent_files(vpd: Vpd, query: contract.SentFileQuery) -> Json:
+        """List completion files with their totals and open references, newest first."""
         async with _reading(reader, vpd) as connection:
-            found, last = await figures.sent_files(connection, vpd, after, limit, only=file or "")
-        return {"files": found, "next": last}
+            files, cursor = await figures.sent_files(connection, vpd, query.after, query.limit, only=query.file or "")
+        return {"files": files, "next": cursor}
 
-    @router.get("/completions/nights")
-    async def nights(vpd: Vpd, since: date | None = None, until: date | None = None) -> list[dict[str, Any]]:
-        """Each day's completion files together, newest first."""
+    @handle(router, contract.LIST_NIGHTS)
+    async def list_nights(vpd: Vpd, query: contract.DayRange) -> list[Json]:
+        """List the totals of each day's completion files, newest first."""
         async with _reading(reader, vpd) as connection:
-            return await figures.nights(connection, vpd, since=since, until=until)
+            return await figures.nights(connection, vpd, since=query.since, until=query.until)
 
-    @router.get("/completions/refused")
-    async def refused(vpd: Vpd) -> list[dict[str, Any]]:
-        """Refusals by ESR's code, with plain words, what to do, and what follows by itself."""
+    @handle(router, contract.LIST_REFUSALS)
+    async def list_refusals(vpd: Vpd) -> list[Json]:
+        """Count refusals by ESR's code, with what each means, what to do and what happens automatically."""
         async with _reading(reader, vpd) as connection:
             return await figures.refused(connection, vpd)
 
-    @router.get("/completions/unmatched")
-    async def unmatched(vpd: Vpd, after: After = "", limit: Limit = 100) -> dict[str, Any]:
-        """Answers of ESR that fit nothing or contradict others, and are so still."""
+    @handle(router, contract.LIST_ANOMALIES)
+    async def list_anomalies(vpd: Vpd, query: contract.PageQuery) -> Json:
+        """List the confirmations that still match no item, or contradict another."""
         async with _reading(reader, vpd) as connection:
-            found, last = await figures.unmatched(connection, vpd, after, limit)
-        return {"unmatched": found, "next": last}
+            anomalies, cursor = await figures.unmatched(connection, vpd, query.after, query.limit)
+        return {"unmatched": anomalies, "next": cursor}
 
 
-def _asked(**said: str | None) -> dict[str, str]:
-    return {name: value for name, value in said.items() if value is not None}
+def _get_filters(query: contract.CompletionFilter) -> dict[str, str]:
+    return {_FILTER_COLUMNS[name]: value for name, value in query if name in _FILTER_COLUMNS and value is not None}
 
 
 @asynccontextmanager

@@ -14,7 +14,7 @@ from datetime import datetime
 from typing import Final, Literal
 
 from shared.choices import LetterState
-from shared.errors import BridgeError
+from shared.errors import DecisionError
 
 Kind = Literal["replay", "discard"]
 OperationState = Literal["collecting", "proposed", "planned", "running", "paused", "halted", "stopped", "done"]
@@ -25,7 +25,7 @@ ALIVE: Final = ("collecting", "proposed", "planned", "running", "paused", "halte
 """States of an operation that has not ended."""
 
 
-class DeadLetterError(BridgeError):
+class DeadLetterError(DecisionError):
     """What an operator asked for cannot be done with this dead letter."""
 
     code = "DEAD_LETTER"

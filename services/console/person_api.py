@@ -3,27 +3,22 @@
 from typing import Any
 
 from fastapi import APIRouter, Depends, HTTPException
-from pydantic import Field
 
-from services.console.api import Decision, Vpd, storable
+from services.console.api import storable
 from services.console.person_file import handed_out
 from services.console.web.reads import ReadError, Reads
+from shared.contracts import console as contract
 from shared.db.engine import Reader
 from shared.db.unit import Work
-
-
-class PersonAsked(Decision):
-    """Whose file, who asks for it, and why."""
-
-    person_id: str = Field(min_length=1, max_length=60, pattern=r"^[^\x00]+$")
+from shared.service.routing import Vpd, handle
 
 
 def make_person_router(reader: Reader, work: Work, reads: Reads) -> APIRouter:
     """Return the route."""
-    router = APIRouter(prefix="/v1/trusts/{vpd}", tags=["one person's file"], dependencies=[Depends(storable)])
+    router = APIRouter(tags=["one person's file"], dependencies=[Depends(storable)])
 
-    @router.post("/people/file")
-    async def file(vpd: Vpd, said: PersonAsked) -> dict[str, Any]:
+    @handle(router, contract.EXPORT_PERSON)
+    async def file(vpd: Vpd, said: contract.ExportRequest) -> dict[str, Any]:
         """Everything every service holds of one person, values included. Who asked, and why, is written down.
 
         It is a POST, so that a person ID stands in no address. 503 when a service cannot be asked: there is no file

@@ -7,25 +7,28 @@ from typing import Any
 from fastapi import APIRouter, Depends, HTTPException
 from sqlalchemy import insert
 
-from services.console.api import Decision, Vpd, storable
+from services.console.api import storable
 from services.console.schema import DEEDS
 from services.console.web.reads import STEPS, ReadError, Reads
+from shared.contracts import console as contract
+from shared.contracts.base import Reason
 from shared.db.unit import Work
+from shared.service.routing import Vpd, handle
 
 PATH = "retelling"
 
 
 def make_retelling_router(reads: Reads, work: Work) -> APIRouter:
     """Return the routes."""
-    router = APIRouter(prefix="/v1/trusts/{vpd}/retelling", tags=["telling again"], dependencies=[Depends(storable)])
+    router = APIRouter(tags=["telling again"], dependencies=[Depends(storable)])
 
-    @router.get("")
+    @handle(router, contract.GET_FULL_RESYNC)
     async def standing(vpd: Vpd) -> Mapping[str, list[dict[str, Any]]]:
         """What each service has still to tell again."""
         return await _each(vpd, {service: reads.get(service, vpd, PATH) for service in STEPS})
 
-    @router.post("")
-    async def ask(vpd: Vpd, said: Decision) -> Mapping[str, list[dict[str, Any]]]:
+    @handle(router, contract.START_FULL_RESYNC)
+    async def ask(vpd: Vpd, said: Reason) -> Mapping[str, list[dict[str, Any]]]:
         """Bring a trust to the state that its facts imply, whatever the broker forgot.
 
         Every service tells again what it knows, and the records of files that do not add up are sent again. Nothing is

@@ -1,148 +1,108 @@
-"""API of ``ingest``: files and their accounts, and what operators do with files that were not applied."""
+"""The API of ``ingest``: files and their status, and operators' actions on files that were not applied."""
 
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from collections.abc import Callable
 from pathlib import Path as FilePath
-from typing import Annotated, Any
+from typing import Annotated
 
-from fastapi import APIRouter, HTTPException, Path, Query
-from pydantic import BaseModel, Field
+from fastapi import APIRouter, HTTPException, Path
 
 from services.ingest import listing as files_list
 from services.ingest.account import detail, line_fate
 from services.ingest.actions import Action, FileDesk
 from services.ingest.arrival import watch
 from services.ingest.checking import roster
-from services.ingest.towards_esr.requests import FileActionError, Requests, listing
-from shared.choices import MOST_ROWS, PAGE, FileStatus
+from services.ingest.towards_esr.requests import Requests, listing
+from shared.contracts import ingest as contract
+from shared.contracts.base import Reason
 from shared.db.engine import Reader
 from shared.db.unit import Work
-
-Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
-After = Annotated[str, Query(max_length=600, pattern=r"^[^\x00]*$", description="A place in the list.")]
-Limit = Annotated[int, Query(ge=1, le=MOST_ROWS)]
-
-
-class Decision(BaseModel):
-    """Who decides, and why."""
-
-    who: str = Field(min_length=1, max_length=100)
-    why: str = Field(min_length=1, max_length=1000)
-
-
-class FileDecision(Decision):
-    """``sha256``, or its beginning, tells apart files of one name."""
-
-    sha256: str = Field(default="", pattern=r"^[0-9a-f]{0,64}$")
+from shared.json_types import Json
+from shared.service.routing import Vpd, handle
 
 
 def make_router(reader: Reader, work: Work, requests: Requests, archived: Callable[[str, str], FilePath]) -> APIRouter:
     """Return the routes."""
-    router = APIRouter(prefix="/v1/trusts/{vpd}", tags=["ingest"])
-    _add_reading(router, reader, work)
-    _add_actions(router, work, requests, archived)
+    router = APIRouter(tags=["ingest"])
+    _add_files(router, reader, work)
+    _add_file_actions(router, work, archived)
+    _add_feed(router, reader, requests)
     return router
 
 
-def _add_actions(router: APIRouter, work: Work, requests: Requests, archived: Callable[[str, str], FilePath]) -> None:
-    async def act(action: Action, vpd: str, name: str, decision: FileDecision) -> dict[str, Any]:
-        async with _refusals():
-            return await FileDesk(work, archived, decision.who).act(action, vpd, name, decision.why, decision.sha256)
+def _add_files(router: APIRouter, reader: Reader, work: Work) -> None:
+    @handle(router, contract.LIST_FILES)
+    async def list_files(vpd: Vpd, query: contract.FileQuery) -> list[Json]:
+        """List files with their status and outcomes, newest first.
 
-    @router.post("/files/{name}/release")
-    async def release(vpd: Vpd, name: str, decision: FileDecision) -> dict[str, Any]:
-        """Let a held file in as if nothing kept it back."""
-        return await act("release", vpd, name, decision)
-
-    @router.post("/files/{name}/discard")
-    async def discard(vpd: Vpd, name: str, decision: FileDecision) -> dict[str, Any]:
-        """End the matter of a held file without applying it."""
-        return await act("discard", vpd, name, decision)
-
-    @router.post("/files/{name}/recheck")
-    async def recheck(vpd: Vpd, name: str, decision: FileDecision) -> dict[str, Any]:
-        """Look anew at a file that was refused, for example after its profile was mended."""
-        return await act("recheck", vpd, name, decision)
-
-    @router.post("/snapshot-requests", status_code=202)
-    async def ask(vpd: Vpd, decision: Decision) -> dict[str, Any]:
-        """Ask ESR for a full file, timed so that it leaves neither gap nor overlap."""
-        async with _refusals():
-            return await requests.ask(vpd, decision.who, decision.why)
-
-
-@asynccontextmanager
-async def _refusals() -> AsyncIterator[None]:
-    try:
-        yield
-    except FileActionError as error:
-        raise HTTPException(409, str(error)) from error
-
-
-def _add_reading(router: APIRouter, reader: Reader, work: Work) -> None:
-
-    @router.get("/files")
-    async def files(
-        vpd: Vpd,
-        status: FileStatus | None = None,
-        unsettled: bool = False,
-        requests: bool = True,
-        after: After = "",
-        before: After = "",
-        limit: Limit = PAGE,
-    ) -> list[dict[str, Any]]:
-        """Files that came, their status and account, the newest first, in pages.
-
-        The next page is after ``<received_at>~<name>~<sha256>`` of the last, the one above before that of the first.
-        ``unsettled``: only those that wait or are at work. ``requests=false``: without what came by requests.
+        For the next page, set ``after`` to ``<received_at>~<name>~<sha256>`` of the last file; for the previous page,
+        set ``before`` to that of the first. ``unsettled`` lists only files that are waiting or in progress.
+        ``requests=false`` leaves out batches sent by HTTP.
         """
         async with reader.trust(vpd) as connection:
             try:
-                return await files_list.page(
-                    connection,
-                    vpd,
-                    after,
-                    limit,
-                    before=before,
-                    status=status,
-                    unsettled=unsettled,
-                    requests=requests,
-                )
+                return await files_list.page(connection, vpd, **dict(query))
             except ValueError as error:
                 raise HTTPException(422, "'after' or 'before' is not what a page ended with") from error
 
-    @router.get("/files/{name}")
-    async def file(vpd: Vpd, name: str) -> list[dict[str, Any]]:
-        """Every arrival of one name: its account, its confirmations, and what an operator may do with it."""
+    @handle(router, contract.GET_FILE)
+    async def get_file(vpd: Vpd, name: str) -> list[Json]:
+        """List every arrival of a file name, with its outcomes, its confirmations and the possible actions."""
         async with reader.trust(vpd) as connection:
-            found = await detail(connection, vpd, name)
-        if not found:
+            arrivals = await detail(connection, vpd, name)
+        if not arrivals:
             raise HTTPException(404, "no file of this name has come for this trust")
-        return found
+        return arrivals
 
-    @router.get("/files/{name}/lines/{line}")
-    async def line(vpd: Vpd, name: str, line: Annotated[int, Path(ge=1)]) -> dict[str, Any]:
-        """What became of one line."""
+    @handle(router, contract.GET_LINE)
+    async def get_line(vpd: Vpd, name: str, line: Annotated[int, Path(ge=1)]) -> Json:
+        """Show the outcome of one line."""
         async with reader.trust(vpd) as connection:
-            found = await line_fate(connection, work.ledger, vpd, name, line)
-        if found is None:
+            outcome = await line_fate(connection, work.ledger, vpd, name, line)
+        if outcome is None:
             raise HTTPException(404, "no such line, or no fate yet")
-        return found
+        return outcome
 
-    @router.get("/absent")
-    async def absent(vpd: Vpd) -> list[dict[str, str]]:
-        """People whom a full file left out and no later file has brought back."""
+
+def _add_file_actions(router: APIRouter, work: Work, archived: Callable[[str, str], FilePath]) -> None:
+    async def act(action: Action, vpd: str, name: str, body: contract.FileDecision) -> Json:
+        return await FileDesk(work, archived, body.who).act(action, vpd, name, body.why, body.sha256)
+
+    @handle(router, contract.RELEASE_FILE)
+    async def release_file(vpd: Vpd, name: str, body: contract.FileDecision) -> Json:
+        """Apply a held file despite the reason for the hold."""
+        return await act("release", vpd, name, body)
+
+    @handle(router, contract.DISCARD_FILE)
+    async def discard_file(vpd: Vpd, name: str, body: contract.FileDecision) -> Json:
+        """Discard a held file without applying it."""
+        return await act("discard", vpd, name, body)
+
+    @handle(router, contract.RECHECK_FILE)
+    async def recheck_file(vpd: Vpd, name: str, body: contract.FileDecision) -> Json:
+        """Validate a refused file again, for example after its profile was corrected."""
+        return await act("recheck", vpd, name, body)
+
+
+def _add_feed(router: APIRouter, reader: Reader, requests: Requests) -> None:
+    @handle(router, contract.LIST_ABSENT_PEOPLE)
+    async def list_absent_people(vpd: Vpd) -> list[Json]:
+        """List the people whom a full file left out, and no later file has brought back."""
         async with reader.trust(vpd) as connection:
             return await roster.absentees(connection, vpd)
 
-    @router.get("/alarms")
-    async def alarms(vpd: Vpd) -> list[dict[str, Any]]:
-        """What the file calendar had to complain of."""
+    @handle(router, contract.LIST_ALARMS)
+    async def list_alarms(vpd: Vpd) -> list[Json]:
+        """List the alarms of the file calendar."""
         async with reader.trust(vpd) as connection:
             return await watch.listing(connection, vpd)
 
-    @router.get("/snapshot-requests")
-    async def asked(vpd: Vpd) -> list[dict[str, Any]]:
-        """Requests for a full file."""
+    @handle(router, contract.LIST_FULL_FILE_REQUESTS)
+    async def list_full_file_requests(vpd: Vpd) -> list[Json]:
+        """List the requests for a full file."""
         async with reader.trust(vpd) as connection:
             return await listing(connection, vpd)
+
+    @handle(router, contract.REQUEST_FULL_FILE)
+    async def request_full_file(vpd: Vpd, body: Reason) -> Json:
+        """Request a full file from ESR, timed to leave neither a gap nor an overlap."""
+        return await requests.ask(vpd, body.who, body.why)

@@ -1,73 +1,56 @@
-"""API of ``outbound``: what is desired and accepted, completion files on demand, and decisions on completions."""
+"""The API of ``outbound`` for its summary, completion files and decisions on completions."""
 
-from typing import Annotated
-
-from fastapi import APIRouter, HTTPException, Path, Query
+from fastapi import APIRouter, HTTPException
 
 from services.outbound import store
 from services.outbound.towards_esr import desk
 from services.outbound.towards_esr.completions import CompletionFiles
-from services.outbound.towards_esr.decisions import CompletionDecision, FileOrder, Id, LastFile, decide_on
+from services.outbound.towards_esr.decisions import decide_on
 from services.outbound.towards_esr.desk import CompletionDesk
 from shared.config import BridgeConfig
+from shared.contracts import outbound as contract
 from shared.db.engine import Reader
 from shared.db.unit import Work
-from shared.errors import DecisionError
 from shared.json_types import Json
-
-Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
+from shared.service.routing import Vpd, handle
 
 
 def make_router(reader: Reader, config: BridgeConfig, completions: CompletionFiles, work: Work) -> APIRouter:
     """Return the routes."""
-    router = APIRouter(prefix="/v1/trusts/{vpd}", tags=["outbound"])
+    router = APIRouter(tags=["outbound"])
 
-    @router.get("/outbound/summary")
-    async def summary(vpd: Vpd) -> dict[str, dict[str, int]]:
-        """How many accounts, certifications, evidence items and completions are in which state."""
+    @handle(router, contract.GET_SUMMARY)
+    async def get_summary(vpd: Vpd) -> Json:
+        """Count accounts, certifications, evidence items and completions by state."""
         async with reader.trust(vpd) as connection:
             return await store.counts(connection, vpd)
 
-    @router.post("/completion-files", status_code=201)
-    async def write_now(vpd: Vpd, order: FileOrder | None = None) -> dict[str, int]:
-        """Write and deliver a completion file now, or what the cut-off of a day missed; nothing when nothing waits."""
+    @handle(router, contract.WRITE_COMPLETION_FILE, refusal_code=False)
+    async def write_completion_file(vpd: Vpd, body: contract.FileOrder | None = None) -> Json:
+        """Write and deliver a completion file now, or what a day's cut-off missed. An empty file is not written."""
         if config.trust(vpd) is None:
             raise HTTPException(404, "this bridge does not serve that trust")
-        day = int(order.day.strftime("%Y%m%d")) if order and order.day else 0
-        try:
-            written = await (completions.night(vpd, day) if day else completions.write(vpd))
-        except DecisionError as error:
-            raise HTTPException(409, error.sentence) from error
+        day = int(body.day.strftime("%Y%m%d")) if body and body.day else 0
+        written = await (completions.night(vpd, day) if day else completions.write(vpd))
         await completions.deliver()
-        if order:
-            await CompletionDesk(work, order.who).wrote(vpd, order.why, day, written)
+        if body:
+            await CompletionDesk(work, body.who).wrote(vpd, body.why, day, written)
         return {"completions": written}
 
-    @router.get("/completion-cases")
-    async def cases(
-        vpd: Vpd, person_id: Id = "", key: Id = "", limit: Annotated[int, Query(ge=1, le=desk.LISTED)] = 100
-    ) -> list[Json]:
-        """Completions that wait for an operator, in order of person and key; give the last one for the next page."""
+    @handle(router, contract.LIST_CASES)
+    async def list_cases(vpd: Vpd, query: contract.CaseQuery) -> list[Json]:
+        """List the completions that need an operator. For the next page, give the last person and key."""
         async with reader.trust(vpd) as connection:
-            return await desk.open_cases(connection, vpd, person_id=person_id, key=key, limit=limit)
+            return await desk.open_cases(connection, vpd, person_id=query.person_id, key=query.key, limit=query.limit)
 
-    _add_decisions(router, completions, work)
+    @handle(router, contract.SET_LAST_FILE, refusal_code=False)
+    async def set_last_file(vpd: Vpd, body: contract.LastFile) -> Json:
+        """Continue numbering after the last file that ESR received. Lowering the number is refused with 409."""
+        return await completions.numbers.go_on_after(vpd, body.last_file, body.until, body.who, body.why)
+
+    @handle(router, contract.DECIDE_COMPLETION, refusal_code=False)
+    async def decide_completion(vpd: Vpd, body: contract.CompletionDecision) -> Json:
+        """Resend, withdraw or abandon a completion with the next file. 409 if its state does not allow that."""
+        return await decide_on(CompletionDesk(work, body.who), vpd, body)
+
     return router
-
-
-def _add_decisions(router: APIRouter, completions: CompletionFiles, work: Work) -> None:
-    @router.post("/completion-numbers")
-    async def go_on_after(vpd: Vpd, said: LastFile) -> Json:
-        """Go on after the file that ESR had last: numbers can be raised, and never go back (409)."""
-        try:
-            return await completions.numbers.go_on_after(vpd, said.last_file, said.until, said.who, said.why)
-        except DecisionError as error:
-            raise HTTPException(409, error.sentence) from error
-
-    @router.post("/completion-decisions")
-    async def decide(vpd: Vpd, said: CompletionDecision) -> Json:
-        """Send again, withdraw or give up; it takes effect with the next file. 409 when it cannot be decided so."""
-        try:
-            return await decide_on(CompletionDesk(work, said.who), vpd, said)
-        except DecisionError as error:
-            raise HTTPException(409, error.sentence) from error

@@ -1,36 +1,28 @@
-"""The HTTP face of telling again, alike in every service that tells anything."""
+"""The resync routes, which are the same in every service that publishes events."""
 
-from typing import Annotated, Any
+from fastapi import APIRouter
 
-from fastapi import APIRouter, Path
-from pydantic import BaseModel, Field
-
+from shared.contracts import common
+from shared.contracts.base import Reason
 from shared.db.engine import Reader
+from shared.json_types import Json
 from shared.retelling.retelling import Retelling
-
-Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
-
-
-class Reason(BaseModel):
-    """Who asks, and why."""
-
-    who: str = Field(min_length=1, max_length=100)
-    why: str = Field(min_length=1, max_length=1000)
+from shared.service.routing import Vpd, handle
 
 
 def make_retelling_router(retelling: Retelling, reader: Reader) -> APIRouter:
     """Return the routes."""
-    router = APIRouter(prefix="/v1/trusts/{vpd}/retelling", tags=["retelling"])
+    router = APIRouter(tags=["retelling"])
 
-    @router.get("")
-    async def standing(vpd: Vpd) -> list[dict[str, Any]]:
-        """What of a trust's state is still to be told again."""
+    @handle(router, common.GET_RESYNC)
+    async def get_resync(vpd: Vpd) -> list[Json]:
+        """List the parts of a trust's state that are still to be republished."""
         async with reader.trust(vpd) as connection:
             return await retelling.standing(connection, vpd)
 
-    @router.post("")
-    async def ask(vpd: Vpd, reason: Reason) -> list[dict[str, Any]]:
-        """Have the other services told everything again that this one knows of a trust."""
-        return await retelling.ask(vpd, reason.who, reason.why)
+    @handle(router, common.START_RESYNC)
+    async def start_resync(vpd: Vpd, body: Reason) -> list[Json]:
+        """Republish this service's whole state for a trust."""
+        return await retelling.ask(vpd, body.who, body.why)
 
     return router

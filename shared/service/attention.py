@@ -3,13 +3,15 @@
 from collections.abc import Callable, Sequence
 from dataclasses import asdict
 from datetime import datetime
-from typing import Annotated, Any
 
-from fastapi import APIRouter, HTTPException, Path
+from fastapi import APIRouter, HTTPException
 
 from shared.attention.matters import Matter, What
 from shared.config import TrustConfig
+from shared.contracts import common
+from shared.json_types import Json
 from shared.service.component import Component
+from shared.service.routing import Vpd, handle
 
 
 async def matters_of(component: Component, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:
@@ -26,21 +28,20 @@ def make_attention_router(component: Component, trusts: Callable[[], Sequence[Tr
     """Return the routes. ``trusts``: those that are served now."""
     router = APIRouter(tags=["attention"])
 
-    async def say(asked: Sequence[TrustConfig]) -> list[dict[str, Any]]:
-        found = await matters_of(component, asked, component.work.clock.now())
-        return [asdict(matter) for matter in found]
+    async def collect_issues(selected: Sequence[TrustConfig]) -> list[Json]:
+        return [asdict(issue) for issue in await matters_of(component, selected, component.work.clock.now())]
 
-    @router.get("/v1/attention")
-    async def of_all() -> list[dict[str, Any]]:
-        """What of this service needs somebody, in all trusts."""
-        return await say(trusts())
+    @handle(router, common.LIST_ALL_ISSUES)
+    async def list_all_issues() -> list[Json]:
+        """List this service's issues in all trusts."""
+        return await collect_issues(trusts())
 
-    @router.get("/v1/trusts/{vpd}/attention")
-    async def of_one(vpd: Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]) -> list[dict[str, Any]]:
-        """What of this service needs somebody in this trust."""
-        mine = [trust for trust in trusts() if trust.vpd == vpd]
-        if not mine:
+    @handle(router, common.LIST_ISSUES)
+    async def list_issues(vpd: Vpd) -> list[Json]:
+        """List this service's issues in one trust."""
+        selected = [trust for trust in trusts() if trust.vpd == vpd]
+        if not selected:
             raise HTTPException(404, "there is no such trust here")
-        return [issue for issue in await say(mine) if issue["vpd"] == vpd]
+        return [issue for issue in await collect_issues(selected) if issue["vpd"] == vpd]
 
     return router

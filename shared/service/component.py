@@ -7,6 +7,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, Protocol
 
+import httpx2
 from fastapi import APIRouter
 from sqlalchemy.ext.asyncio import AsyncConnection
 from starlette.types import ASGIApp
@@ -52,6 +53,8 @@ class Context:
     """What is wrong with settings, which keeps the former ones in force: by trust."""
     removals: Callable[[], Mapping[str, datetime]] = dict
     """When trusts were removed from the settings."""
+    peers: Callable[[str], httpx2.AsyncClient] | None = None
+    """Connects to another service in this process, by name. Without it, services are called over HTTP."""
 
 
 @dataclass(frozen=True, slots=True)

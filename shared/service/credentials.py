@@ -17,6 +17,8 @@ FOLDER: Final = "folder"
 """Access to a one-shot folder; the name is the login of the process, which ``LOGNAME`` overrides."""
 
 RELAY_HEADER: Final = "Esrbridge-Via"
+WHO_HEADER: Final = "Esrbridge-Who"
+"""The caller's name, percent-encoded, for a request that has no ``who`` in its body."""
 
 _SELF_DECLARED: Final = frozenset({SHARED_TOKEN, VIA_CONSOLE, FOLDER})
 _CURRENT: Final[ContextVar[str]] = ContextVar("credential", default="")

@@ -2,13 +2,16 @@
 
 import asyncio
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from fastapi import APIRouter, Depends, FastAPI, Response
 from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
 from sqlalchemy import text
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from shared.config import TrustConfig
+from shared.contracts import common
+from shared.db.engine import Reader
 from shared.errors import ConfigurationError
 from shared.nights.api import make_nights_router
 from shared.retelling.api import make_retelling_router
@@ -16,6 +19,7 @@ from shared.service.attention import make_attention_router
 from shared.service.authentication import create_token_guard
 from shared.service.component import Component, Context
 from shared.service.loops import Loops
+from shared.service.routing import handle
 from shared.settings.follower import Follower
 from shared.transient import code_of
 
@@ -41,43 +45,50 @@ def make_face(context: Context, component: Component, loops: Loops, follower: Fo
     face = FastAPI(title=f"ESR Bridge: {component.name}", docs_url=docs, redoc_url=redoc)
     face.include_router(health_routes(component.name, context, loops, follower))
     guard = component.guard or create_token_guard(token, follower.config.trusts, component.sender_routes)
-    entitled = [Depends(guard)]
-    face.include_router(component.router, dependencies=entitled)
-    if component.guard is None:
-        face.include_router(make_attention_router(component, lambda: follower.config.trusts), dependencies=entitled)
-    if component.nights is not None:
-        face.include_router(make_nights_router(component.nights, context.reader, context.clock), dependencies=entitled)
-    if component.retelling is not None:
-        face.include_router(make_retelling_router(component.retelling, context.reader), dependencies=entitled)
+    api = create_api_router(component, context.reader, lambda: follower.config.trusts)
+    face.include_router(api, dependencies=[Depends(guard)])
     if component.pages is not None:
         face.mount("/", component.pages)
     return face
+
+
+def create_api_router(component: Component, reader: Reader, trusts: Callable[[], Sequence[TrustConfig]]) -> APIRouter:
+    """Return a service's own routes and the common ones, without authentication."""
+    router = APIRouter()
+    router.include_router(component.router)
+    if component.guard is None:
+        router.include_router(make_attention_router(component, trusts))
+    if component.nights is not None:
+        router.include_router(make_nights_router(component.nights, reader, component.work.clock))
+    if component.retelling is not None:
+        router.include_router(make_retelling_router(component.retelling, reader))
+    return router
 
 
 def health_routes(name: str, context: Context, loops: Loops, follower: Follower) -> APIRouter:
     """Return health and metrics; they need no token and tell nothing personal."""
     router = APIRouter()
 
-    @router.get("/health/live")
-    async def live(response: Response) -> dict[str, object]:
+    @handle(router, common.GET_LIVENESS)
+    async def get_liveness(response: Response) -> dict[str, object]:
         """Whether every loop makes progress. A loop that waits for something that is down is alive."""
         stuck = [progress.name for progress in loops.progress if progress.stuck]
         dead = loops.ended
         response.status_code = 503 if stuck or dead else 200
         return {"stuck": stuck, "ended": dead}
 
-    @router.get("/health/ready")
-    async def ready(response: Response) -> dict[str, object]:
-        """Whether database and broker are there. One trust's server that is away is told of, and no reason against."""
+    @handle(router, common.GET_READINESS)
+    async def get_readiness(response: Response) -> dict[str, object]:
+        """Whether the database and broker are available. A trust's unavailable server is listed, with status 200."""
         waiting = {progress.name: progress.waiting_for for progress in loops.progress if progress.waiting_for}
         waiting |= await _database(context)
         response.status_code = 503 if waiting else 200
         settings = {f"settings {part}": ConfigurationError.code for part in follower.faults}
         return {"waiting": waiting | loops.waits | settings}
 
-    @router.get("/health/serving")
-    async def serving(response: Response) -> dict[str, object]:
-        """Whether what is asked over HTTP can be answered: that takes the database, and no broker."""
+    @handle(router, common.GET_SERVING)
+    async def get_serving(response: Response) -> dict[str, object]:
+        """Whether HTTP requests can be served, which needs the database but not the broker."""
         waiting = await _database(context)
         response.status_code = 503 if waiting else 200
         return {"waiting": waiting}

@@ -1,93 +1,62 @@
 """API of compliance: figures and the people behind them, as JSON, CSV or XLSX."""
 
 import asyncio
-from collections.abc import Mapping
-from datetime import date
-from typing import Annotated, Any, Final
+from typing import Annotated, Final
 
-from fastapi import APIRouter, Header, HTTPException, Path, Query
-from fastapi.responses import JSONResponse, Response
+from fastapi import APIRouter, Header, HTTPException
+from fastapi.responses import Response
 
 from services.competency.compliance import figures
 from services.competency.compliance.figures import Asked
 from services.competency.compliance.sheets import MEDIA, Format, written_as
 from services.competency.compliance.trend import trend
-from shared.choices import MOST_PEOPLE, ComplianceBy, ComplianceStatus
+from shared.choices import MOST_PEOPLE
 from shared.clock import Clock
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
+from shared.contracts import compliance as contract
 from shared.db.engine import Reader
+from shared.json_types import Json
+from shared.service.routing import Vpd, handle
 
-Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
-Day = Annotated[date | None, Query(description="The day asked about; today when it is not said.")]
-Organisation = Annotated[str | None, Query(description="An organisation's ID; empty: people without one.")]
-StaffGroup = Annotated[str | None, Query(description="A staff group; empty: people without one.")]
-Subject = Annotated[str | None, Query(description="A subject of the CSTF, or a competence by name.")]
-Form = Annotated[Format | None, Query(alias="format", description="Beats the header Accept.")]
 Accept = Annotated[str, Header(description="application/json, text/csv, or XLSX.")]
-Months = Annotated[int, Query(ge=1, le=60, description="How far back.")]
-Limit = Annotated[int | None, Query(ge=1, le=MOST_PEOPLE, description="1000 as JSON, else all.")]
 
 JSON_ROWS: Final = 1000
 
 
+_SPREADSHEETS: Final[dict[int, Json]] = {200: {"content": {MEDIA["csv"]: {}, MEDIA["xlsx"]: {}}}}
+
+
 def add_compliance_routes(router: APIRouter, reader: Reader, config: BridgeConfig, clock: Clock) -> None:
-    """Add the routes to a router whose prefix names the trust."""
+    """Add the routes."""
 
-    @router.get("/compliance")
-    async def counted(
-        vpd: Vpd,
-        by: ComplianceBy = "trust",
-        day: Day = None,
-        organisation: Organisation = None,
-        staff_group: StaffGroup = None,
-        subject: Subject = None,
-        form: Form = None,
-        accept: Accept = "",
-    ) -> Response:
-        """How many requirements are met, run out soon, ran out or were never met: in all and by a group."""
-        asked = Asked(day or clock.today(), organisation, staff_group, subject)
-        form = form or _wanted(accept)
-        async with reader.trust(vpd) as connection:
-            said = await figures.figures(connection, vpd, _settings(config, vpd), asked, by)
-        return await _answer(said, form, f"compliance-{vpd}-{by}-{asked.day}")
+    def to_filter(query: contract.ComplianceFilter) -> Asked:
+        return Asked(query.day or clock.today(), query.organisation, query.staff_group, query.subject)
 
-    @router.get("/compliance/trend")
-    async def by_month(
-        vpd: Vpd,
-        day: Day = None,
-        organisation: Organisation = None,
-        staff_group: StaffGroup = None,
-        subject: Subject = None,
-        months: Months = 12,
-    ) -> dict[str, Any]:
-        """How the share of valid requirements went, of those who work here today, and where it goes untrained."""
-        asked = Asked(day or clock.today(), organisation, staff_group, subject)
+    @handle(router, contract.GET_STATISTICS, responses=_SPREADSHEETS)
+    async def get_statistics(vpd: Vpd, query: contract.StatisticsQuery, accept: Accept = "") -> Json | Response:
+        """Count the requirements that are met, expire soon, have expired or were never met, in total and by group."""
+        filters, file_format = to_filter(query), query.format or _choose_format(accept)
         async with reader.trust(vpd) as connection:
-            return await trend(connection, vpd, _settings(config, vpd), asked, months)
+            report = await figures.figures(connection, vpd, _settings(config, vpd), filters, query.by)
+        return await _render(report, file_format, f"compliance-{vpd}-{query.by}-{filters.day}")
 
-    @router.get("/compliance/people")
-    async def listed(
-        vpd: Vpd,
-        status: ComplianceStatus = "lacking",
-        day: Day = None,
-        organisation: Organisation = None,
-        staff_group: StaffGroup = None,
-        subject: Subject = None,
-        form: Form = None,
-        accept: Accept = "",
-        limit: Limit = None,
-        reveal: bool = False,
-    ) -> Response:
-        """Who stands behind a figure, one row for each person and requirement; names only on `reveal`."""
-        asked = Asked(day or clock.today(), organisation, staff_group, subject)
-        form = form or _wanted(accept)
-        most = limit or (JSON_ROWS if form == "json" else MOST_PEOPLE)
+    @handle(router, contract.GET_TREND)
+    async def get_trend(vpd: Vpd, query: contract.TrendQuery) -> Json:
+        """Show the share of valid requirements by month for today's staff, and a forecast with no further training."""
         async with reader.trust(vpd) as connection:
-            said = await figures.people(
-                connection, vpd, _settings(config, vpd), asked, status, reveal=reveal, limit=most
+            return await trend(connection, vpd, _settings(config, vpd), to_filter(query), query.months)
+
+    @handle(router, contract.LIST_PEOPLE, responses=_SPREADSHEETS)
+    async def list_people(vpd: Vpd, query: contract.PeopleQuery, accept: Accept = "") -> Json | Response:
+        """List a row for each person and requirement with a status. Names need ``reveal``."""
+        filters, file_format = to_filter(query), query.format or _choose_format(accept)
+        limit = query.limit or (JSON_ROWS if file_format == "json" else MOST_PEOPLE)
+        async with reader.trust(vpd) as connection:
+            report = await figures.people(
+                connection, vpd, _settings(config, vpd), filters, query.status, reveal=query.reveal, limit=limit
             )
-        return await _answer(said, form, f"compliance-{vpd}-{status}-{asked.day}")
+        return await _render(report, file_format, f"compliance-{vpd}-{query.status}-{filters.day}")
 
 
 def _settings(config: BridgeConfig, vpd: str) -> ComplianceSettings:
@@ -95,7 +64,7 @@ def _settings(config: BridgeConfig, vpd: str) -> ComplianceSettings:
     return trust.compliance if trust else ComplianceSettings()
 
 
-def _wanted(accept: str) -> Format:
+def _choose_format(accept: str) -> Format:
     """Return the first form that the header names that there is; JSON where anything will do. 406 where none will."""
     named = [one.partition(";")[0].strip().lower() for one in accept.split(",") if one.strip()]
     for one in named:
@@ -111,10 +80,10 @@ def _wanted(accept: str) -> Format:
     return "json"
 
 
-async def _answer(said: Mapping[str, Any], form: Format, name: str) -> Response:
-    """Write it, aside: a sheet of a whole trust takes seconds of computing."""
-    if form == "json":
-        return JSONResponse(said)
-    content = await asyncio.to_thread(written_as, said, form)
-    headers = {"Content-Disposition": f'attachment; filename="{name}.{form}"'}
-    return Response(content, media_type=MEDIA[form], headers=headers)
+async def _render(report: Json, file_format: Format, name: str) -> Json | Response:
+    """Return the report in a format. A whole trust's spreadsheet takes seconds, so it is written in a thread."""
+    if file_format == "json":
+        return report
+    content = await asyncio.to_thread(written_as, report, file_format)
+    headers = {"Content-Disposition": f'attachment; filename="{name}.{file_format}"'}
+    return Response(content, media_type=MEDIA[file_format], headers=headers)

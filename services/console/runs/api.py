@@ -1,110 +1,85 @@
-"""API of ``console``: plans for many letters, and their runs."""
+"""The API of ``console`` for planning and running a replay or discard of many dead letters."""
 
-from typing import Annotated, Any
+from typing import Annotated
 
-from fastapi import APIRouter, Depends, Path, Query
-from pydantic import Field
+from fastapi import APIRouter, Depends, Path
 
-from services.console.api import Chosen, Decision, Limit, Vpd, Word, refusals, storable
-from services.console.dead_letters.search import PAGE
-from services.console.domain import Kind
+from services.console.api import storable, to_selection
 from services.console.runs.operations import items, listed, shown
 from services.console.runs.planning import Pace, Planner
+from shared.contracts import dead_letter_runs as contract
+from shared.contracts.base import MAX_BIGINT, Reason
 from shared.db.engine import Reader
+from shared.json_types import Json
+from shared.service.routing import Vpd, handle
 
-Number = Annotated[int, Path(ge=1, le=2**63 - 1)]
-
-
-class Plan(Chosen):
-    """What is to be done with which letters, and how fast; what is left out is as the settings say."""
-
-    kind: Kind = "replay"
-    canary: int | None = Field(default=None, ge=1, le=100)
-    per_second: int | None = Field(default=None, ge=1, le=10_000)
-    allowed_percent: int | None = Field(default=None, ge=0, le=100)
-    insist: bool = False
-
-    def pace(self) -> Pace:
-        """Return how the run is to go."""
-        return Pace(self.canary, self.per_second, self.allowed_percent, self.insist)
+RunNumber = Annotated[int, Path(ge=1, le=MAX_BIGINT)]
 
 
 def make_runs_router(reader: Reader, planner: Planner) -> APIRouter:
-    """Return the routes of plans and runs."""
-    router = APIRouter(
-        prefix="/v1/trusts/{vpd}/dead-letter-runs", tags=["dead letters"], dependencies=[Depends(storable)]
-    )
+    """Return the routes."""
+    router = APIRouter(tags=["dead letters"], dependencies=[Depends(storable)])
     _add_plans(router, reader, planner)
     _add_decisions(router, planner)
     return router
 
 
 def _add_plans(router: APIRouter, reader: Reader, planner: Planner) -> None:
-
-    @router.get("")
-    async def overview(vpd: Vpd, limit: Limit = PAGE) -> list[dict[str, Any]]:
-        """Plans and runs, the newest first."""
+    @handle(router, contract.LIST_RUNS)
+    async def list_runs(vpd: Vpd, query: contract.RunQuery) -> list[Json]:
+        """List plans and runs, newest first."""
         async with reader.trust(vpd) as connection:
-            return await listed(connection, vpd, limit=limit)
+            return await listed(connection, vpd, limit=query.limit)
 
-    @router.post("", status_code=201)
-    async def plan(vpd: Vpd, said: Plan) -> dict[str, Any]:
-        """Fix which letters a replay or discard is about, and what each would do; nothing is done yet.
+    @handle(router, contract.PLAN_RUN)
+    async def plan_run(vpd: Vpd, body: contract.PlanRequest) -> Json:
+        """Select the dead letters for a replay or discard, and predict each outcome. Nothing runs yet.
 
-        The answer's ``state`` is ``proposed`` where a second person has to approve it, else ``planned``.
+        ``state`` is ``proposed`` if a second person has to approve the plan, otherwise ``planned``.
         """
-        async with refusals():
-            return await planner.plan(vpd, said.kind, said.selection(), said.who, said.why, said.pace())
+        pace = Pace(body.canary, body.per_second, body.allowed_percent, body.insist)
+        return await planner.plan(vpd, body.kind, to_selection(body), body.who, body.why, pace)
 
-    @router.get("/{number}")
-    async def show(vpd: Vpd, number: Number) -> dict[str, Any]:
-        """One plan: what is expected of its letters, and what has become of them."""
-        async with refusals(), reader.trust(vpd) as connection:
+    @handle(router, contract.GET_RUN)
+    async def get_run(vpd: Vpd, number: RunNumber) -> Json:
+        """Show a run with its expected and actual outcomes."""
+        async with reader.trust(vpd) as connection:
             return await shown(connection, vpd, number)
 
-    @router.get("/{number}/letters")
-    async def letters(
-        vpd: Vpd, number: Number, state: Word = "", after: Annotated[int, Query(ge=0)] = 0, limit: Limit = PAGE
-    ) -> list[dict[str, Any]]:
-        """The letters of a plan in their order: what each would do and why, and what it did."""
+    @handle(router, contract.LIST_RUN_ITEMS)
+    async def list_run_items(vpd: Vpd, number: RunNumber, query: contract.RunItemQuery) -> list[Json]:
+        """List a run's dead letters in order, each with its expected and actual outcome."""
         async with reader.trust(vpd) as connection:
-            return await items(connection, vpd, number, state=state, after=after, limit=limit)
+            return await items(connection, vpd, number, state=query.state, after=query.after, limit=query.limit)
 
 
 def _add_decisions(router: APIRouter, planner: Planner) -> None:
+    @handle(router, contract.APPROVE_RUN)
+    async def approve_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
+        """Approve a plan. The person who proposed it cannot."""
+        return await planner.approve(vpd, number, body.who, body.why)
 
-    @router.post("/{number}/approve")
-    async def approve(vpd: Vpd, number: Number, said: Decision) -> dict[str, Any]:
-        """Agree to a plan as the second person; never whoever proposed it."""
-        async with refusals():
-            return await planner.approve(vpd, number, said.who, said.why)
+    @handle(router, contract.START_RUN)
+    async def start_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
+        """Start a plan: a canary, a ramp, then the rest."""
+        return await planner.start(vpd, number, body.who, body.why)
 
-    @router.post("/{number}/start", status_code=202)
-    async def start(vpd: Vpd, number: Number, said: Decision) -> dict[str, Any]:
-        """Let a plan run: a canary, a ramp, then the rest."""
-        async with refusals():
-            return await planner.start(vpd, number, said.who, said.why)
+    @handle(router, contract.PAUSE_RUN)
+    async def pause_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
+        """Pause a run."""
+        return await planner.pause(vpd, number, body.who, body.why)
 
-    @router.post("/{number}/pause")
-    async def pause(vpd: Vpd, number: Number, said: Decision) -> dict[str, Any]:
-        """Let a run send no more until it is resumed."""
-        async with refusals():
-            return await planner.pause(vpd, number, said.who, said.why)
+    @handle(router, contract.RESUME_RUN)
+    async def resume_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
+        """Resume a run that was paused, or that halted by itself."""
+        return await planner.resume(vpd, number, body.who, body.why)
 
-    @router.post("/{number}/resume", status_code=202)
-    async def resume(vpd: Vpd, number: Number, said: Decision) -> dict[str, Any]:
-        """Let a run go on that was paused, or that halted by itself."""
-        async with refusals():
-            return await planner.resume(vpd, number, said.who, said.why)
+    @handle(router, contract.STOP_RUN)
+    async def stop_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
+        """Stop a plan or run permanently."""
+        return await planner.stop(vpd, number, body.who, body.why)
 
-    @router.post("/{number}/stop")
-    async def stop(vpd: Vpd, number: Number, said: Decision) -> dict[str, Any]:
-        """End a plan or run for good."""
-        async with refusals():
-            return await planner.stop(vpd, number, said.who, said.why)
-
-    @router.post("/{number}/undo")
-    async def undo(vpd: Vpd, number: Number, said: Decision) -> dict[str, Any]:
-        """Open again what a discard closed."""
-        async with refusals():
-            return await planner.undo(vpd, number, said.who, said.why)
+    @handle(router, contract.UNDO_RUN)
+    async def undo_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
+        """Reopen the dead letters that a discard closed."""
+        return await planner.undo(vpd, number, body.who, body.why)

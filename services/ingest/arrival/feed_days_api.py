@@ -4,13 +4,12 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import asdict
 from datetime import date, datetime, timedelta
-from typing import Annotated, Any, Final
+from typing import Any, Final
 
-from fastapi import APIRouter, HTTPException, Query
+from fastapi import APIRouter, HTTPException
 from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.api import Vpd
 from services.ingest.arrival.feed_days import FeedFile, assess_day
 from services.ingest.domain import FEED
 from services.ingest.schema import FEEDS, FILES
@@ -18,13 +17,11 @@ from services.ingest.store import fates_of
 from shared.accounting import Fate
 from shared.clock import LONDON
 from shared.config import TrustConfig
+from shared.contracts import ingest as contract
 from shared.db.conditions import one_of
 from shared.esr.specification.layout import SEQUENCE_SPAN
 from shared.service.component import Context
-
-MAX_DAYS: Final = 60
-
-Days = Annotated[int, Query(ge=1, le=MAX_DAYS, description="How many days, back from today.")]
+from shared.service.routing import Vpd, handle
 
 _AT_WORK: Final = frozenset({"received", "checked", "ready", "splitting", "split"})
 
@@ -33,20 +30,20 @@ def make_feed_days_router(context: Context) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["ingest"])
 
-    @router.get("/v1/feed-days")
-    async def list_for_all_trusts(days: Days = 14) -> list[dict[str, Any]]:
+    @handle(router, contract.LIST_ALL_FEED_DAYS)
+    async def list_for_all_trusts(query: contract.FeedDayQuery) -> list[dict[str, Any]]:
         """For each trust and day: whether ESR's file was applied in its night, and the issues by kind."""
         async with context.work.reading() as connection:
-            return await list_feed_days(connection, context.config.trusts, days, context.clock.now())
+            return await list_feed_days(connection, context.config.trusts, query.days, context.clock.now())
 
-    @router.get("/v1/trusts/{vpd}/feed-days")
-    async def list_for_trust(vpd: Vpd, days: Days = 14) -> list[dict[str, Any]]:
+    @handle(router, contract.LIST_FEED_DAYS)
+    async def list_for_trust(vpd: Vpd, query: contract.FeedDayQuery) -> list[dict[str, Any]]:
         """For each day: whether ESR's file was applied in its night, and the issues by kind."""
         trust = context.config.trust(vpd)
         if trust is None:
             raise HTTPException(404, "this bridge does not serve that trust")
         async with context.reader.trust(vpd) as connection:
-            return await list_feed_days(connection, [trust], days, context.clock.now())
+            return await list_feed_days(connection, [trust], query.days, context.clock.now())
 
     return router
 

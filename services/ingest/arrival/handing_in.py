@@ -3,22 +3,21 @@
 import time
 from collections.abc import Mapping
 from hashlib import sha256
-from typing import Annotated, Any, Final, Literal
+from typing import Any, Final
 
-from fastapi import APIRouter, HTTPException, Path, Query, Request
+from fastapi import APIRouter, HTTPException, Request
 
 from services.ingest.arrival import versions
 from services.ingest.arrival.keeping import Archived, keep
 from services.ingest.source import Source
 from services.ingest.store import Arrival
+from shared.contracts import ingest as contract
 from shared.db.unit import Work
 from shared.saved.names import is_passed_over
+from shared.service.routing import Vpd, handle
 
 LONGEST: Final = 16 * 1024 * 1024
 """Bytes of a file that is handed in so; larger ones are put into their folder."""
-
-Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
-Name = Annotated[str, Query(pattern=r"^[^/\\\x00-\x1f]{1,200}$")]
 
 _BODY: Final[dict[str, Any]] = {
     "requestBody": {"required": True, "content": {"application/octet-stream": {"schema": {"type": "string"}}}}
@@ -30,11 +29,10 @@ def add_handing_in(
 ) -> None:
     """Add the route to those of one trust. ``sources``: by trust and origin."""
 
-    @router.post("/files", status_code=202, openapi_extra=_BODY)
-    async def take(
-        vpd: Vpd, request: Request, name: Name, origin: Literal["esr", "lms", "trust"] = "esr"
-    ) -> dict[str, str]:
-        """Take a file as if it had been found in the folder of this origin; what became of it is told by its name."""
+    @handle(router, contract.UPLOAD_FILE, raw_body=True, openapi_extra=_BODY)
+    async def upload_file(vpd: Vpd, request: Request, query: contract.UploadQuery) -> dict[str, str]:
+        """Accept a file as if it had arrived in the folder of its origin. Look up its outcome by its name."""
+        name, origin = query.name, query.origin
         source = sources.get((vpd, origin))
         if source is None:
             raise HTTPException(404, "this bridge does not serve that trust")

@@ -6,8 +6,8 @@ from typing import Annotated, Any, Final
 
 import msgspec
 import structlog
-from fastapi import APIRouter, HTTPException, Path, Query, Request
-from fastapi.responses import JSONResponse
+from fastapi import APIRouter, HTTPException, Path, Request
+from fastapi.responses import JSONResponse, Response
 from sqlalchemy import insert, select
 
 from services.ingest import store
@@ -19,17 +19,19 @@ from services.ingest.store import Arrival
 from services.ingest.towards_esr import store as answers_store
 from shared.accounting import Fate, LineFate
 from shared.config import BridgeConfig
+from shared.contracts import ingest as contract
 from shared.db.engine import Reader
 from shared.db.ledger import Ledger
 from shared.db.unit import Work
+from shared.json_types import Json
 from shared.lms.files import FIELDS, MANDATORY, WITHDRAWN, non_staff_profile, own_profile, read_completions
 from shared.service.component import Context
 from shared.service.credentials import get_credential
+from shared.service.routing import Vpd, handle
 
 LONGEST_BODY: Final = 10 * 1024 * 1024
 """Bytes of a request."""
 
-Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
 Receipt = Annotated[str, Path(pattern=r"^[0-9a-f]{32}$")]
 
 _TEXT: Final = {"type": "string", "maxLength": 255}
@@ -57,7 +59,11 @@ _BODY: Final[dict[str, Any]] = {
             }
         },
     },
-    "responses": {"404": {"description": "Unknown trust"}, "413": {"description": "Too large a request"}},
+}
+BATCH_ERRORS: Final = {
+    404: {"description": "Unknown trust"},
+    413: {"description": "Too large a request"},
+    422: {"description": "Invalid batch", "model": contract.RejectedBatch},
 }
 
 log = structlog.get_logger(__name__)
@@ -70,21 +76,21 @@ def add_completion_routes(router: APIRouter, context: Context, archived: Archive
 
 
 def _add_door(router: APIRouter, config: BridgeConfig, work: Work, archived: Archived) -> None:
-    @router.post("/completions", status_code=202, openapi_extra=_BODY)
-    async def take(vpd: Vpd, request: Request) -> JSONResponse:
-        """Take a batch of completions, all or none. The same batch again gives the same receipt and nothing else."""
+    @handle(router, contract.SEND_COMPLETIONS, raw_body=True, openapi_extra=_BODY, responses=BATCH_ERRORS)
+    async def accept_completions(vpd: Vpd, request: Request, response: Response) -> Json | Response:
+        """Accept a batch of completions, all or none. Sending it again returns the same receipt and changes nothing."""
         if config.trust(vpd) is None:
             raise HTTPException(404, "this bridge does not serve that trust")
         try:
             batch = read_batch(vpd, await body_of(request), work.clock.today())
         except TooManyError:
             raise HTTPException(413, f"a request may have {MOST} completions at most") from None
-        return await answer(work, archived, vpd, "lms", batch)
+        return await answer(work, archived, vpd, "lms", batch, response)
 
 
 async def answer(
-    work: Work, archived: Archived, vpd: str, origin: str, batch: Batch | list[BatchFault]
-) -> JSONResponse:
+    work: Work, archived: Archived, vpd: str, origin: str, batch: Batch | list[BatchFault], response: Response
+) -> Json | Response:
     """Keep a sound batch and give its receipt, or tell what is wrong with it."""
     if not isinstance(batch, Batch):
         said = {"detail": "nothing was taken; every fault is listed", "faults": msgspec.to_builtins(batch)}
@@ -92,8 +98,8 @@ async def answer(
     batch = await _keep(work, archived, vpd, origin, batch)
     log.info("batch accepted", vpd=vpd, file=batch.name, records=batch.records, credential=get_credential())
     url = f"/v1/trusts/{vpd}/receipts/{batch.receipt}"
-    taken = {"receipt": batch.receipt, "records": batch.records, "status_url": url}
-    return JSONResponse(taken, 202, headers={"Location": url})
+    response.headers["Location"] = url
+    return {"receipt": batch.receipt, "records": batch.records, "status_url": url}
 
 
 async def body_of(request: Request) -> bytes:
@@ -121,20 +127,16 @@ async def _keep(work: Work, archived: Archived, vpd: str, origin: str, batch: Ba
 
 def _add_receipts(router: APIRouter, reader: Reader, ledger: Ledger, archived: Archived) -> None:
 
-    @router.get("/receipts/{receipt}")
-    async def receipt(
-        vpd: Vpd,
-        receipt: Receipt,
-        offset: Annotated[int, Query(ge=0, le=MOST)] = 0,
-        limit: Annotated[int, Query(ge=1, le=1000)] = 100,
-    ) -> dict[str, Any]:
-        """What became of a batch, all told and completion by completion, in pages."""
+    @handle(router, contract.GET_RECEIPT)
+    async def get_receipt(vpd: Vpd, receipt: Receipt, query: contract.ReceiptQuery) -> Json:
+        """Show the outcome of a batch, in total and for a page of its records."""
+        offset, limit = query.offset, query.limit
         name = file_name(receipt)
         async with reader.trust(vpd) as connection:
-            query = select(FILES).where(
+            statement = select(FILES).where(
                 FILES.c.vpd == vpd, FILES.c.name == name, FILES.c.sha256.startswith(receipt, autoescape=True)
             )
-            row = (await connection.execute(query)).first()
+            row = (await connection.execute(statement)).first()
             if row is None:
                 raise HTTPException(404, "no such receipt for this trust")
             blocks = await ledger.blocks(connection, (vpd, name))

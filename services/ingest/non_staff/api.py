@@ -3,13 +3,16 @@
 from typing import Any, Final
 
 from fastapi import APIRouter, HTTPException, Request
-from fastapi.responses import JSONResponse
+from fastapi.responses import Response
 
 from services.ingest.arrival.keeping import Archived
-from services.ingest.lms.api import Vpd, answer, body_of
+from services.ingest.lms.api import BATCH_ERRORS, answer, body_of
 from services.ingest.lms.batch import MOST, TooManyError
 from services.ingest.non_staff.batch import COLUMNS, read_people
+from shared.contracts import ingest as contract
+from shared.json_types import Json
 from shared.service.component import Context
+from shared.service.routing import Vpd, handle
 
 _PEOPLE: Final = {
     "type": "array",
@@ -30,20 +33,19 @@ _BODY: Final[dict[str, Any]] = {
             }
         },
     },
-    "responses": {"404": {"description": "Unknown trust"}, "413": {"description": "Too large a request"}},
 }
 
 
 def add_non_staff_route(router: APIRouter, context: Context, archived: Archived) -> None:
     """Add the route to those of one trust. What became of a batch is told by its receipt, as for completions."""
 
-    @router.post("/non-staff", status_code=202, openapi_extra=_BODY)
-    async def take(vpd: Vpd, request: Request) -> JSONResponse:
-        """Take a batch of people, all or none. The same batch again gives the same receipt and nothing else."""
+    @handle(router, contract.SEND_NON_STAFF, raw_body=True, openapi_extra=_BODY, responses=BATCH_ERRORS)
+    async def accept_non_staff(vpd: Vpd, request: Request, response: Response) -> Json | Response:
+        """Accept a batch of people, all or none. Sending it again returns the same receipt and changes nothing."""
         if context.config.trust(vpd) is None:
             raise HTTPException(404, "this bridge does not serve that trust")
         try:
             batch = read_people(await body_of(request))
         except TooManyError:
             raise HTTPException(413, f"a request may have {MOST} people at most") from None
-        return await answer(context.work, archived, vpd, "trust", batch)
+        return await answer(context.work, archived, vpd, "trust", batch, response)

@@ -16,7 +16,7 @@ from services.ingest.store import lock_trust
 from shared import events
 from shared.db.conditions import one_of
 from shared.db.unit import Work
-from shared.errors import BridgeError
+from shared.errors import BridgeError, DecisionError
 from shared.esr.contract import prove_file
 from shared.esr.profile import Profile
 from shared.esr.specification.layout import Kind
@@ -27,7 +27,7 @@ from shared.service.credentials import describe_credential
 log = structlog.get_logger(__name__)
 
 
-class FileActionError(BridgeError):
+class FileActionError(DecisionError):
     """What an operator asked for cannot be done with this file."""
 
     code = "FILE_ACTION"

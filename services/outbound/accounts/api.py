@@ -1,160 +1,122 @@
-"""API of ``outbound`` about people's accounts: what waits for an operator, and what an operator decides."""
+"""The API of ``outbound`` for LMS accounts: matches, held suspensions and the connection to the LMS."""
 
 from time import monotonic
-from typing import Annotated, Final, Literal
 
-from fastapi import APIRouter, HTTPException, Path, Query
-from pydantic import BaseModel, ConfigDict, Field
+from fastapi import APIRouter, HTTPException
 
 from services.outbound.accounts import desk, guard
 from services.outbound.accounts.desk import AccountDesk
 from services.outbound.lms import refused, standing
 from services.outbound.reconcile import Reconciler
+from shared.contracts import accounts as contract
+from shared.contracts.base import RevealQuery
 from shared.db.engine import Reader
 from shared.db.unit import Work
-from shared.errors import DecisionError
 from shared.json_types import Json
-
-Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
-LARGEST: Final = 2**63 - 1
-
-
-class _Decision(BaseModel):
-    model_config = ConfigDict(extra="forbid")
-    who: str = Field(min_length=1, max_length=100)
-    why: str = Field(min_length=1, max_length=1000)
-
-
-class MatchDecision(_Decision):
-    """Whose account it is."""
-
-    decision: Literal["link", "new", "undo"]
-    lms_id: str = ""
-
-
-class Release(_Decision):
-    """Suspensions may go; ``expected`` is how many the operator saw waiting."""
-
-    expected: int = Field(ge=1)
+from shared.service.routing import Vpd, handle
 
 
 def make_people_router(work: Work, reader: Reader, reconciler: Reconciler) -> APIRouter:
     """Return the routes."""
-    router = APIRouter(prefix="/v1/trusts/{vpd}", tags=["accounts"])
-    _add_reads(router, reader, reconciler)
-    _add_site(router, work, reader, reconciler)
-
-    @router.post("/matches/{person_id}/decision")
-    async def decide(vpd: Vpd, person_id: str, decision: MatchDecision) -> Json:
-        """Link an account, say that none is theirs, or undo a link. 409 when it cannot be decided so."""
-        try:
-            return await AccountDesk(work, decision.who).decide(
-                vpd, person_id, decision.decision, decision.why, decision.lms_id
-            )
-        except DecisionError as error:
-            raise HTTPException(409, error.sentence) from error
-
-    @router.post("/guards/suspensions/release")
-    async def release(vpd: Vpd, decision: Release) -> Json:
-        """Let held suspensions go. 409 when other than the expected number wait."""
-        try:
-            return await AccountDesk(work, decision.who).release(vpd, decision.expected, decision.why)
-        except DecisionError as error:
-            raise HTTPException(409, error.sentence) from error
-
-    @router.post("/guards/suspensions/refuse")
-    async def refuse(vpd: Vpd, decision: Release) -> Json:
-        """Write down that held suspensions are not to go; they stay held. 409 when another number waits."""
-        try:
-            return await AccountDesk(work, decision.who).refuse(vpd, decision.expected, decision.why)
-        except DecisionError as error:
-            raise HTTPException(409, error.sentence) from error
-
-    @router.get("/guards/suspensions")
-    async def waiting(vpd: Vpd, limit: Annotated[int, Query(ge=0, le=1000)] = 20) -> Json:
-        """Suspensions that wait now: how many, their share of the open accounts, and the first of them."""
-        served = reconciler.trusts.get(vpd)
-        if served is None:
-            raise HTTPException(404, "this bridge does not serve that trust")
-        async with reader.trust(vpd) as connection:
-            return await guard.waiting(connection, vpd, work.clock.today(), served.trust.accounts, limit)
-
+    router = APIRouter(tags=["accounts"])
+    _add_accounts(router, work, reader)
+    _add_suspensions(router, work, reader, reconciler)
+    _add_lms(router, work, reader, reconciler)
     return router
 
 
-def _add_reads(router: APIRouter, reader: Reader, reconciler: Reconciler) -> None:
-    @router.get("/matches")
-    async def matches(vpd: Vpd, reveal: bool = False) -> list[Json]:
-        """People whose account is not certain, with the accounts in question; values hidden unless ``reveal``."""
+def _add_accounts(router: APIRouter, work: Work, reader: Reader) -> None:
+    @handle(router, contract.LIST_MATCHES)
+    async def list_matches(vpd: Vpd, query: RevealQuery) -> list[Json]:
+        """List the people whose account is uncertain, with the candidates. Personal values need ``reveal``."""
         async with reader.trust(vpd) as connection:
-            return await desk.open_matches(connection, vpd, reveal=reveal)
+            return await desk.open_matches(connection, vpd, reveal=query.reveal)
 
-    @router.get("/decisions")
-    async def decisions(
-        vpd: Vpd,
-        subject: Annotated[str, Query(max_length=255, pattern=r"^[^\x00]*$")] = "",
-        accounts: bool = False,
-        after: Annotated[int, Query(ge=0, le=LARGEST)] = 0,
-        limit: Annotated[int, Query(ge=1, le=desk.LISTED)] = desk.LISTED,
-    ) -> list[Json]:
-        """What rules and operators decided, newest first, in pages: the next is after the last one's ``number``.
+    @handle(router, contract.DECIDE_MATCH, refusal_code=False)
+    async def decide_match(vpd: Vpd, person_id: str, body: contract.MatchDecision) -> Json:
+        """Link an account, create a new one, or undo a link. 409 if the match's state does not allow that."""
+        return await AccountDesk(work, body.who).decide(vpd, person_id, body.decision, body.why, body.lms_id)
 
-        ``accounts``: only whose account is whose.
+    @handle(router, contract.LIST_DECISIONS)
+    async def list_decisions(vpd: Vpd, query: contract.DecisionQuery) -> list[Json]:
+        """List decisions by rules and operators, newest first. For the next page, set ``after`` to the last number.
+
+        ``accounts`` lists only decisions on matches.
         """
         async with reader.trust(vpd) as connection:
-            return await desk.decisions(connection, vpd, subject, accounts=accounts, after=after, limit=limit)
+            return await desk.decisions(
+                connection, vpd, query.subject, accounts=query.accounts, after=query.after, limit=query.limit
+            )
 
-    @router.get("/guards")
-    async def guards(vpd: Vpd) -> list[Json]:
-        """Days on which suspensions were held."""
+    @handle(router, contract.LIST_ACCOUNTS)
+    async def list_accounts(vpd: Vpd, query: contract.AccountQuery) -> list[Json]:
+        """List accounts that are not created yet or were refused. For the next page, set ``after`` to the last ID.
+
+        ``warnings`` lists instead the accounts that have a substitute for a value that the LMS would refuse.
+        """
+        async with reader.trust(vpd) as connection:
+            return await desk.waiting(connection, vpd, query.after, query.limit, warnings=query.warnings)
+
+    @handle(router, contract.GET_ACCOUNT)
+    async def get_account(vpd: Vpd, person_id: str) -> Json:
+        """Show the status of a person's account."""
+        async with reader.trust(vpd) as connection:
+            account = await desk.account(connection, vpd, person_id)
+        if account is None:
+            raise HTTPException(404, "no account is kept for this person")
+        return account
+
+
+def _add_suspensions(router: APIRouter, work: Work, reader: Reader, reconciler: Reconciler) -> None:
+    @handle(router, contract.LIST_GUARD_DAYS)
+    async def list_guard_days(vpd: Vpd) -> list[Json]:
+        """List the days on which suspensions were held."""
         async with reader.trust(vpd) as connection:
             return await desk.guards(connection, vpd)
 
-    @router.get("/accounts")
-    async def waiting(
-        vpd: Vpd,
-        after: Annotated[str, Query(max_length=255, pattern=r"^[^\x00]*$")] = "",
-        limit: Annotated[int, Query(ge=1, le=desk.LISTED)] = desk.LISTED,
-        warnings: bool = False,
-    ) -> list[Json]:
-        """People whose account is not made, or was refused, in pages: the next is after the last ``person_id``.
-
-        ``warnings``: instead, people whose account has a substitute for a value that the LMS would refuse.
-        """
+    @handle(router, contract.GET_SUSPENSIONS)
+    async def get_suspensions(vpd: Vpd, query: contract.SuspensionQuery) -> Json:
+        """Count the suspensions that are due and the active accounts, and list the first people."""
+        _require_trust(reconciler, vpd)
+        policy = reconciler.trusts[vpd].trust.accounts
         async with reader.trust(vpd) as connection:
-            return await desk.waiting(connection, vpd, after, limit, warnings=warnings)
+            return await guard.waiting(connection, vpd, work.clock.today(), policy, query.limit)
 
-    @router.get("/accounts/{person_id}")
-    async def account(vpd: Vpd, person_id: str) -> Json:
-        """How a person's account stands."""
+    @handle(router, contract.RELEASE_SUSPENSIONS, refusal_code=False)
+    async def release_suspensions(vpd: Vpd, body: contract.SuspensionDecision) -> Json:
+        """Release the held suspensions. 409 if their number is not the expected one."""
+        return await AccountDesk(work, body.who).release(vpd, body.expected, body.why)
+
+    @handle(router, contract.REFUSE_SUSPENSIONS, refusal_code=False)
+    async def refuse_suspensions(vpd: Vpd, body: contract.SuspensionDecision) -> Json:
+        """Record that the suspensions must stay held. 409 if their number is not the expected one."""
+        return await AccountDesk(work, body.who).refuse(vpd, body.expected, body.why)
+
+
+def _add_lms(router: APIRouter, work: Work, reader: Reader, reconciler: Reconciler) -> None:
+    @handle(router, contract.GET_LMS_STATUS)
+    async def get_lms_status(vpd: Vpd) -> Json:
+        """Show whether calls to the LMS are paused, and what needs fixing in its set-up."""
+        _require_trust(reconciler, vpd)
         async with reader.trust(vpd) as connection:
-            found = await desk.account(connection, vpd, person_id)
-        if found is None:
-            raise HTTPException(404, "no account is kept for this person")
-        return found
-
-
-def _add_site(router: APIRouter, work: Work, reader: Reader, reconciler: Reconciler) -> None:
-    @router.get("/site")
-    async def site(vpd: Vpd) -> Json:
-        """Whether the LMS may be spoken to just now, and what about it has to be put right."""
-        if vpd not in reconciler.trusts:
-            raise HTTPException(404, "this bridge does not serve that trust")
-        async with reader.trust(vpd) as connection:
-            now = (await standing.load(connection, [vpd]))[vpd]
+            state = (await standing.load(connection, [vpd]))[vpd]
         return {
-            "waits": not now.circuit.lets_through(monotonic()),
-            "code": now.circuit.code,
-            "failures": now.circuit.failures,
-            "findings": [{"code": one.code, "sentence": one.sentence} for one in now.findings],
+            "waits": not state.circuit.lets_through(monotonic()),
+            "code": state.circuit.code,
+            "failures": state.circuit.failures,
+            "findings": [{"code": finding.code, "sentence": finding.sentence} for finding in state.findings],
         }
 
-    @router.post("/site/try")
-    async def try_site(vpd: Vpd, _: _Decision) -> Json:
-        """Have the LMS tried at once, whatever its pause, and what it refused, as after something was put right."""
-        if vpd not in reconciler.trusts:
-            raise HTTPException(404, "this bridge does not serve that trust")
+    @handle(router, contract.RETRY_LMS)
+    async def retry_lms(vpd: Vpd, _: contract.StrictReason) -> Json:
+        """End the backoff and retry everything that the LMS refused, for example after its set-up was fixed."""
+        _require_trust(reconciler, vpd)
         async with work.engine.begin() as connection:
             await standing.end_pause(connection, vpd)
             await refused.try_all(connection, vpd)
         return {"vpd": vpd}
+
+
+def _require_trust(reconciler: Reconciler, vpd: str) -> None:
+    if vpd not in reconciler.trusts:
+        raise HTTPException(404, "this bridge does not serve that trust")

@@ -219,7 +219,7 @@ async def test_the_service_itself_answers_what_the_pages_ask(
         )
     await admin.dispose()
     engine = make_engine(as_role(module_database, "competency", passwords["competency"]), name="test", pool=2)
-    router = APIRouter(prefix="/v1/trusts/{vpd}")
+    router = APIRouter()
     add_compliance_routes(router, Reader(engine, "competency"), site.site.config, site.site.clock)
     app = FastAPI()
     app.include_router(router)

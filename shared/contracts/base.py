@@ -1,0 +1,77 @@
+"""Base classes and field types that all contracts use."""
+
+from datetime import datetime
+from typing import Annotated, Any, Final
+
+from pydantic import BaseModel, ConfigDict, Field, PlainSerializer, WithJsonSchema
+
+from shared.choices import MOST_ROWS
+
+TRUST: Final = "/v1/trusts/{vpd}"
+"""The path under which a trust's routes are served."""
+
+STORABLE: Final = r"^[^\x00]*$"
+"""Text without NUL, which PostgreSQL cannot store."""
+
+MAX_BIGINT: Final = 2**63 - 1
+
+Limit = Annotated[int, Field(ge=1, le=MOST_ROWS)]
+SampleLimit = Annotated[int, Field(ge=0, le=MOST_ROWS)]
+"""How many examples to list beside a count."""
+
+Identifier = Annotated[str, Field(max_length=255, pattern=STORABLE)]
+Cursor = Annotated[str, Field(max_length=600, pattern=STORABLE, description="Where the previous page ended.")]
+
+Timestamp = Annotated[
+    datetime,
+    PlainSerializer(datetime.isoformat, when_used="json"),  # pydantic would write "Z" for "+00:00"
+    WithJsonSchema({"type": "string", "format": "date-time"}),
+]
+
+DayOrEmpty = Annotated[str, Field(description="An ISO date, or empty.")]
+
+Counts = dict[str, int]
+
+
+class RequestModel(BaseModel):
+    """The query parameters of a GET, or the JSON body of a POST."""
+
+
+class NoParameters(RequestModel):
+    """The request of an operation that takes only its path."""
+
+
+class Reason(RequestModel):
+    """Who asks for an action, and why."""
+
+    who: str = Field(min_length=1, max_length=100)
+    why: str = Field(min_length=1, max_length=1000)
+
+
+class RevealQuery(RequestModel):
+    """Personal values are masked unless ``reveal`` is set. Revealing them is audited."""
+
+    reveal: bool = False
+
+
+class ResponseModel(BaseModel):
+    """A JSON object in a response.
+
+    Unknown keys are kept, so a client works with a newer service. A field with a default may be absent from the JSON,
+    and stays absent when the model is serialised. Give every new field a default: an older service does not send it.
+    """
+
+    model_config = ConfigDict(extra="allow", defer_build=True, serialize_by_alias=True, hide_input_in_errors=True)
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the object as the service sent it."""
+        return self.model_dump(mode="json", exclude_unset=True)
+
+
+class Attributed(ResponseModel):
+    """A stored decision's actor, credential and reason."""
+
+    who: str
+    credential: str = ""
+    self_declared: bool = False
+    why: str

@@ -1,0 +1,144 @@
+"""Routes that several services have: health, attention, scheduled steps, resync and the subject access export."""
+
+from datetime import date
+from typing import Any, Final
+
+from shared.contracts.base import (
+    TRUST,
+    Attributed,
+    Counts,
+    NoParameters,
+    Reason,
+    RequestModel,
+    ResponseModel,
+    Timestamp,
+)
+from shared.contracts.operation import Audit, Operation
+
+PIPELINE_SERVICES: Final = ("ingest", "people", "competency", "outbound", "confirmations")
+"""The services that have these routes. The console has only health."""
+
+
+class Liveness(ResponseModel):
+    """The loops that make no progress, and those that have ended."""
+
+    stuck: list[str]
+    ended: list[str]
+
+
+class Readiness(ResponseModel):
+    """What is waiting, with the error code."""
+
+    waiting: dict[str, str]
+
+
+class Issue(ResponseModel):
+    """A number of things of one kind that need attention. ``vpd`` is empty if they concern no trust."""
+
+    vpd: str
+    what: str
+    number: int
+    code: str = ""
+    since: Timestamp | None = None
+    latest: Timestamp | None = None
+
+
+class ManualRun(Attributed):
+    """An operator's request to run a step."""
+
+    at: Timestamp
+    ended_at: Timestamp | None
+    result: Counts
+    code: str
+
+
+class ScheduledStep(ResponseModel):
+    """One step on one day. Times are UK local time with their offset."""
+
+    service: str
+    step: str
+    day: date
+    state: str
+    due_at: Timestamp
+    late: bool
+    started_at: Timestamp | None
+    ended_at: Timestamp | None
+    attempts: int
+    result: Counts
+    code: str
+    covered_by: date | None
+    asked: list[ManualRun]
+
+
+class Night(ResponseModel):
+    """The steps of a day, and the late steps of any day."""
+
+    day: date
+    steps: list[ScheduledStep]
+    late: list[ScheduledStep]
+
+
+class NightQuery(RequestModel):
+    """The day to show; today by default."""
+
+    day: date | None = None
+
+
+class StepResult(ResponseModel):
+    """The result of running a step. ``code`` is empty if it succeeded."""
+
+    code: str
+    result: Counts
+    steps: list[ScheduledStep]
+
+
+class PendingResync(ResponseModel):
+    """A part of a trust's state that is still to be republished."""
+
+    part: str
+    asked_at: Timestamp
+    who: str
+    why: str
+
+
+class PersonalDataSection(ResponseModel):
+    """A person's rows in one table, with what the table is for and how long it is retained."""
+
+    name: str
+    about: str
+    kept: str
+    rows: list[dict[str, Any]]
+
+
+class PersonalData(ResponseModel):
+    """Everything that one service stores about a person."""
+
+    service: str
+    sections: list[PersonalDataSection]
+
+
+GET_LIVENESS: Final = Operation("", "GET", "/health/live", NoParameters, Liveness)
+GET_READINESS: Final = Operation("", "GET", "/health/ready", NoParameters, Readiness)
+GET_SERVING: Final = Operation("", "GET", "/health/serving", NoParameters, Readiness)
+
+LIST_ALL_ISSUES: Final = Operation("", "GET", "/v1/attention", NoParameters, list[Issue])
+LIST_ISSUES: Final = Operation("", "GET", f"{TRUST}/attention", NoParameters, list[Issue])
+
+GET_NIGHT: Final = Operation("", "GET", f"{TRUST}/nights", NightQuery, Night)
+RUN_STEP: Final = Operation(
+    "", "POST", f"{TRUST}/nights/{{step}}/{{day}}", Reason, StepResult, Audit("nights: run", "{step} {day}")
+)
+
+GET_RESYNC: Final = Operation("", "GET", f"{TRUST}/retelling", NoParameters, list[PendingResync])
+START_RESYNC: Final = Operation(
+    "", "POST", f"{TRUST}/retelling", Reason, list[PendingResync], Audit("tell again", "{service}")
+)
+
+GET_PERSONAL_DATA: Final = Operation(
+    "",
+    "GET",
+    f"{TRUST}/people/{{person_id:path}}/file",
+    NoParameters,
+    PersonalData,
+    Audit("revealed a person's file", people=("person_id",)),
+)

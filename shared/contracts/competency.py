@@ -1,0 +1,79 @@
+"""The contract of ``competency`` for its decisions on training. See also ``mappings`` and ``compliance``."""
+
+from typing import Final
+
+from pydantic import Field
+
+from shared.contracts.base import TRUST, Counts, DayOrEmpty, NoParameters, RequestModel, ResponseModel, SampleLimit
+from shared.contracts.operation import Operation
+
+
+class SampleQuery(RequestModel):
+    """How many examples to list."""
+
+    limit: SampleLimit = 100
+
+
+class TrainingDecision(ResponseModel):
+    """The decision on one achievement or completion, and the line that caused it. Empty values are absent."""
+
+    source: str
+    verdict: str
+    certification: str = ""
+    competence_id: str = ""
+    competence_name: str = ""
+    achieved_on: DayOrEmpty = ""
+    expires_on: DayOrEmpty = ""
+    due_on: DayOrEmpty = ""
+    need: str = ""
+    why: str = ""
+    reason: str = ""
+    warnings: list[str] = Field(default_factory=list)
+    file: str
+    line: int
+    esr_said: str = ""
+
+
+class Difference(ResponseModel):
+    """A confirmed completion that ESR's full file shows differently. ``held`` is what the file shows."""
+
+    person_id: str
+    key: str
+    reference: str
+    competence_id: str
+    achieved_on: DayOrEmpty
+    expires_on: DayOrEmpty
+    difference: str
+    held: str
+
+
+_Differences = list[Difference]
+
+
+class Comparison(ResponseModel):
+    """The latest full file compared with ESR's confirmations. ``file`` is empty if there has been none."""
+
+    file: str
+    shows: str
+    compared: int
+    equal: int
+    differences: Counts
+    list: _Differences
+
+
+class ParkedRecord(ResponseModel):
+    """A record that is waiting for its person or competence."""
+
+    file: str
+    line: int
+    reason: str
+    person_id: str
+    waits_for: str
+
+
+COUNT_DECISIONS: Final = Operation("competency", "GET", f"{TRUST}/decisions/summary", NoParameters, Counts)
+LIST_DECISIONS: Final = Operation(
+    "competency", "GET", f"{TRUST}/people/{{person_id}}/decisions", NoParameters, list[TrainingDecision]
+)
+GET_COMPARISON: Final = Operation("competency", "GET", f"{TRUST}/comparison", SampleQuery, Comparison)
+LIST_PARKED: Final = Operation("competency", "GET", f"{TRUST}/parked", NoParameters, list[ParkedRecord])

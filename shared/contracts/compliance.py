@@ -1,0 +1,130 @@
+"""The contract of ``competency`` for compliance: statistics, their trend, and the people behind them."""
+
+from datetime import date
+from typing import Final, Literal
+
+from pydantic import Field
+
+from shared.choices import MOST_PEOPLE, ComplianceBy, ComplianceStatus
+from shared.contracts.base import TRUST, RequestModel, ResponseModel
+from shared.contracts.operation import Audit, Operation
+
+
+class ComplianceFilter(RequestModel):
+    """The day, people and requirements to report on."""
+
+    day: date | None = Field(default=None, description="Today by default.")
+    organisation: str | None = Field(default=None, description="An organisation's ID; empty: people without one.")
+    staff_group: str | None = Field(default=None, description="A staff group; empty: people without one.")
+    subject: str | None = Field(default=None, description="A subject of the CSTF, or a competence by name.")
+
+
+class ExportQuery(ComplianceFilter):
+    """A report that can also be downloaded as a spreadsheet."""
+
+    format: Literal["json", "csv", "xlsx"] | None = Field(default=None, description="Overrides the Accept header.")
+
+
+class StatisticsQuery(ExportQuery):
+    """How to group the statistics."""
+
+    by: ComplianceBy = "trust"
+
+
+class TrendQuery(ComplianceFilter):
+    """How many months to go back."""
+
+    months: int = Field(default=12, ge=1, le=60)
+
+
+class PeopleQuery(ExportQuery):
+    """Which requirements to list. Revealing names is audited."""
+
+    status: ComplianceStatus = "lacking"
+    limit: int | None = Field(default=None, ge=1, le=MOST_PEOPLE, description="By default 1000 as JSON, otherwise all.")
+    reveal: bool = False
+
+
+class ComplianceRow(ResponseModel):
+    """The requirements of a group, counted by status."""
+
+    key: str
+    name: str
+    people: int
+    lacking_people: int
+    required: int
+    compliant: int
+    due_30: int
+    due_60: int
+    due_90: int
+    expired: int
+    never: int
+    valid: int
+    percent: float
+
+
+class ComplianceStatistics(ResponseModel):
+    """Statistics by group, and in total."""
+
+    day: date
+    by: str
+    rows: list[ComplianceRow]
+    total: ComplianceRow
+
+
+class ComplianceMonth(ResponseModel):
+    """The share of valid requirements on a day. ``ahead`` marks a forecast with no further training."""
+
+    day: date
+    required: int
+    valid: int
+    percent: float
+    ahead: bool
+
+
+class ComplianceTrend(ResponseModel):
+    """Compliance by month, for today's staff."""
+
+    day: date
+    target_percent: int | float
+    months: list[ComplianceMonth]
+
+
+class PersonRequirement(ResponseModel):
+    """One requirement of one person. ``name`` is absent unless revealed."""
+
+    person_id: str
+    name: str = ""
+    employee_number: str
+    organisation_id: str
+    organisation: str
+    staff_group: str
+    position: str
+    subject: str
+    status: str
+    expires_on: date | None
+    requirement: str
+
+
+class CompliancePeople(ResponseModel):
+    """The first ``limit`` of ``total`` requirements."""
+
+    day: date
+    status: str
+    total: int
+    rows: list[PersonRequirement]
+
+
+_PATH: Final = f"{TRUST}/compliance"
+
+GET_STATISTICS: Final = Operation("competency", "GET", _PATH, StatisticsQuery, ComplianceStatistics, slow=True)
+GET_TREND: Final = Operation("competency", "GET", f"{_PATH}/trend", TrendQuery, ComplianceTrend)
+LIST_PEOPLE: Final = Operation(
+    "competency",
+    "GET",
+    f"{_PATH}/people",
+    PeopleQuery,
+    CompliancePeople,
+    Audit("revealed names of compliance", "{status}", only_if="reveal"),
+    slow=True,
+)

@@ -1,0 +1,277 @@
+"""The contract of ``confirmations``: what was sent to ESR, and what ESR confirmed. It holds no names."""
+
+from datetime import date
+from typing import Final, Literal
+
+from pydantic import Field
+
+from shared.choices import MOST_LIVES, MOST_ROWS
+from shared.contracts.base import (
+    TRUST,
+    Counts,
+    Cursor,
+    DayOrEmpty,
+    Identifier,
+    Limit,
+    NoParameters,
+    RequestModel,
+    ResponseModel,
+    Timestamp,
+)
+from shared.contracts.operation import Operation
+
+
+class CompletionFilter(RequestModel):
+    """Filters on completions."""
+
+    person_id: Identifier | None = None
+    key: Identifier | None = None
+    reference: Identifier | None = None
+    file: Identifier | None = None
+    after: Cursor = ""
+
+
+class ItemQuery(CompletionFilter):
+    """A page of items. ``after`` is ``<file>~<position>`` of the previous page's last item.
+
+    ``overdue`` lists only items that ESR should have confirmed by now, and that have not been sent again.
+    """
+
+    state: Literal["open", "confirmed", "rejected"] | None = None
+    code: Identifier | None = None
+    overdue: bool = False
+    limit: Limit = MOST_ROWS
+
+
+class LedgerQuery(CompletionFilter):
+    """A page of the ledger. ``after`` is the previous page's ``next``."""
+
+    limit: int = Field(default=50, ge=1, le=MOST_LIVES)
+
+
+class PageQuery(RequestModel):
+    """A page of a list. ``after`` is the previous page's ``next``."""
+
+    after: Cursor = ""
+    limit: Limit = 100
+
+
+class SentFileQuery(PageQuery):
+    """A page of completion files, or the one called ``file``."""
+
+    file: Identifier | None = None
+
+
+class DayRange(RequestModel):
+    """The first and last day to list."""
+
+    since: date | None = None
+    until: date | None = None
+
+
+class SentRecord(ResponseModel):
+    """A record in a completion file."""
+
+    reference: str
+    person_id: str
+    key: str
+    competence_id: str
+    achieved_on: DayOrEmpty
+    expires_on: DayOrEmpty
+    change: str
+    replaces: str
+    sent_file: str
+    position: int
+    sent_at: Timestamp
+
+
+class FileLine(ResponseModel):
+    """A line of one of ESR's confirmation files."""
+
+    file: str
+    line: int
+
+
+class Item(ResponseModel):
+    """A record sent to ESR, and its status."""
+
+    sent: SentRecord
+    state: str
+    overdue: bool
+    overdue_at: Timestamp | None
+    code: str
+    warning: str
+    esr_record_id: str
+    revision: int
+    settled_at: Timestamp | None
+    answer: FileLine | None
+
+
+class RecordConfirmation(FileLine):
+    """ESR's confirmation of an item. ``odd`` lists the codes of its anomalies."""
+
+    position: int
+    type: str
+    status: str
+    level: str
+    code: str
+    esr_record_id: str
+    odd: list[str]
+
+
+class CodeExplanation(ResponseModel):
+    """What a code means and what to do. ESR's refusal codes also have a ``remedy``, described by ``next``."""
+
+    code: str
+    meaning: str
+    advice: str
+    remedy: str = ""
+    next: str = ""
+
+
+class LedgerItem(Item):
+    """An item with all its confirmations. ``words`` is present if it has a code."""
+
+    due_at: Timestamp | None
+    answers: list[RecordConfirmation]
+    words: CodeExplanation | None = None
+
+
+class LmsCompletion(ResponseModel):
+    """The completion as the LMS last reported it."""
+
+    stream: str
+    file: str
+    certification: str
+    competence_id: str
+    competence_name: str
+    achieved_on: DayOrEmpty
+    expires_on: DayOrEmpty
+    reason: str
+    revision: int
+
+
+class Withdrawal(ResponseModel):
+    """Why a completion was withdrawn."""
+
+    reason: str
+
+
+class Withholding(ResponseModel):
+    """Why a completion was not sent."""
+
+    code: str
+
+
+class FullFileDifference(ResponseModel):
+    """What a later full file shows instead of what ESR confirmed."""
+
+    file: str
+    reference: str
+    difference: str
+    held: str
+
+
+class CompletionStatus(ResponseModel):
+    """A completion's current state, and what happens next."""
+
+    state: str
+    code: str
+    next: str
+
+
+class CompletionHistory(ResponseModel):
+    """A completion from the LMS's report to its current status."""
+
+    person_id: str
+    key: str
+    completed: LmsCompletion | None
+    withdrawn: Withdrawal | None
+    withheld: Withholding | None
+    items: list[LedgerItem]
+    differences: list[FullFileDifference]
+    now: CompletionStatus
+
+
+class LedgerPage(ResponseModel):
+    """A page of the ledger. ``next`` is empty on the last page."""
+
+    completions: list[CompletionHistory]
+    next: str
+
+
+class SentTotals(ResponseModel):
+    """sent = confirmed + refused + open. ``named`` has the first references that are open."""
+
+    day: date
+    sent: int
+    confirmed: int
+    refused: int
+    open: int
+    overdue: int
+    named: list[str]
+
+
+class NightTotals(SentTotals):
+    """The totals of a day's completion files."""
+
+    files: int
+
+
+class WholeFileConfirmation(FileLine):
+    """ESR's confirmation of a completion file as a whole."""
+
+    status: str
+    code: str
+
+
+class SentFile(SentTotals):
+    """The totals of one completion file."""
+
+    file: str
+    sent_at: Timestamp
+    answers: list[WholeFileConfirmation]
+
+
+class SentFilePage(ResponseModel):
+    """A page of completion files. ``next`` is empty on the last page."""
+
+    files: list[SentFile]
+    next: str
+
+
+class RefusalGroup(CodeExplanation):
+    """The items refused with one code. ``standing`` counts the recent ones that nothing has followed."""
+
+    number: int
+    standing: int
+    oldest: date
+
+
+class Anomaly(CodeExplanation):
+    """A confirmation that matches no item, or contradicts another."""
+
+    file: str
+    line: int
+    reference: str
+    sent_file: str
+    position: int
+    found_at: Timestamp
+
+
+class AnomalyPage(ResponseModel):
+    """A page of anomalies. ``next`` is empty on the last page."""
+
+    unmatched: list[Anomaly]
+    next: str
+
+
+_PATH: Final = f"{TRUST}/completions"
+
+COUNT_ITEMS: Final = Operation("confirmations", "GET", f"{_PATH}/summary", NoParameters, Counts)
+LIST_ITEMS: Final = Operation("confirmations", "GET", _PATH, ItemQuery, list[Item])
+GET_LEDGER: Final = Operation("confirmations", "GET", f"{_PATH}/ledger", LedgerQuery, LedgerPage)
+LIST_SENT_FILES: Final = Operation("confirmations", "GET", f"{_PATH}/files", SentFileQuery, SentFilePage)
+LIST_NIGHTS: Final = Operation("confirmations", "GET", f"{_PATH}/nights", DayRange, list[NightTotals])
+LIST_REFUSALS: Final = Operation("confirmations", "GET", f"{_PATH}/refused", NoParameters, list[RefusalGroup])
+LIST_ANOMALIES: Final = Operation("confirmations", "GET", f"{_PATH}/unmatched", PageQuery, AnomalyPage)

@@ -1,0 +1,98 @@
+"""The contract of ``console`` for planning and running a replay or discard of many dead letters."""
+
+from typing import Final, Literal
+
+from pydantic import Field
+
+from shared.choices import PAGE
+from shared.contracts.base import TRUST, Counts, Limit, NoParameters, Reason, RequestModel, ResponseModel, Timestamp
+from shared.contracts.dead_letters import LetterSelection, SearchTerm
+from shared.contracts.operation import Audit, Operation
+
+
+class PlanRequest(LetterSelection):
+    """What to do with the dead letters, and how fast. Omitted limits come from the settings."""
+
+    kind: Literal["replay", "discard"] = "replay"
+    canary: int | None = Field(default=None, ge=1, le=100)
+    per_second: int | None = Field(default=None, ge=1, le=10_000)
+    allowed_percent: int | None = Field(default=None, ge=0, le=100)
+    insist: bool = False
+
+
+class RunQuery(RequestModel):
+    """How many runs to list."""
+
+    limit: Limit = PAGE
+
+
+class RunItemQuery(RequestModel):
+    """A page of a run's dead letters. ``after`` is the previous page's last ``place``."""
+
+    state: SearchTerm = ""
+    after: int = Field(default=0, ge=0)
+    limit: Limit = PAGE
+
+
+class RunSummary(ResponseModel):
+    """A plan or run. ``operation`` is its number, and ``place`` how many dead letters it has processed."""
+
+    operation: int
+    vpd: str
+    kind: str
+    state: str
+    who: str
+    why: str
+    total: int
+    approver: str
+    starter: str
+    canary: int
+    per_second: int
+    allowed_percent: int
+    insist: bool
+    place: int
+    sent: int
+    stage: str
+    reason: str
+    created_at: Timestamp
+    changed_at: Timestamp
+
+
+class RunDetail(RunSummary):
+    """A run with its dead letters counted by expected and by actual outcome."""
+
+    expected: Counts
+    letters: Counts
+
+
+class RunItem(ResponseModel):
+    """A dead letter in a run, with its expected and actual outcome."""
+
+    place: int
+    letter: str
+    expected: str
+    because: str
+    state: str
+    code: str
+    at: Timestamp | None
+
+
+def _audit(action: str) -> Audit:
+    return Audit(action, "plan {number}", stored_by_handler=True)
+
+
+_PATH: Final = f"{TRUST}/dead-letter-runs"
+_RUN: Final = f"{_PATH}/{{number}}"
+
+LIST_RUNS: Final = Operation("console", "GET", _PATH, RunQuery, list[RunSummary])
+PLAN_RUN: Final = Operation(
+    "console", "POST", _PATH, PlanRequest, RunDetail, Audit("plan {kind}", stored_by_handler=True), 201
+)
+GET_RUN: Final = Operation("console", "GET", _RUN, NoParameters, RunDetail)
+LIST_RUN_ITEMS: Final = Operation("console", "GET", f"{_RUN}/letters", RunItemQuery, list[RunItem])
+APPROVE_RUN: Final = Operation("console", "POST", f"{_RUN}/approve", Reason, RunDetail, _audit("approve"))
+START_RUN: Final = Operation("console", "POST", f"{_RUN}/start", Reason, RunDetail, _audit("start"), 202)
+PAUSE_RUN: Final = Operation("console", "POST", f"{_RUN}/pause", Reason, RunDetail, _audit("pause"))
+RESUME_RUN: Final = Operation("console", "POST", f"{_RUN}/resume", Reason, RunDetail, _audit("resume"), 202)
+STOP_RUN: Final = Operation("console", "POST", f"{_RUN}/stop", Reason, RunDetail, _audit("stop"))
+UNDO_RUN: Final = Operation("console", "POST", f"{_RUN}/undo", Reason, RunDetail, _audit("undo"))

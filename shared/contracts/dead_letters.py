@@ -1,0 +1,246 @@
+"""The contract of ``console`` for dead letters. Bulk replays and discards are in ``dead_letter_runs``."""
+
+from typing import Annotated, Any, Final, Literal
+
+from pydantic import AwareDatetime, Field
+
+from shared.choices import PAGE, LetterState
+from shared.contracts.base import TRUST, Attributed, Limit, NoParameters, Reason, RequestModel, ResponseModel, Timestamp
+from shared.contracts.operation import Audit, Operation
+
+SearchTerm = Annotated[str, Field(max_length=200)]
+LineNumber = Annotated[int, Field(ge=0, le=2**31 - 1)]
+
+
+class LetterFilter(RequestModel):
+    """Which dead letters to act on. ``staff`` is a person ID, or an employee, applicant or assignment number."""
+
+    state: LetterState | None = "open"
+    code: str = ""
+    queue: str = ""
+    type: str = ""
+    cause: str = ""
+    file: str = ""
+    line: LineNumber = 0
+    staff: str = ""
+    assignee: str = ""
+    unassigned: bool = False
+    ticket: str = ""
+    held: bool | None = None
+    since: AwareDatetime | None = None
+    until: AwareDatetime | None = None
+
+
+class LetterQuery(RequestModel):
+    """A page of dead letters. ``after`` is the ID of the previous page's last one."""
+
+    state: LetterState | Literal["any"] = "open"
+    code: SearchTerm = ""
+    queue: SearchTerm = ""
+    type: SearchTerm = ""
+    cause: SearchTerm = ""
+    file: SearchTerm = ""
+    line: LineNumber = 0
+    staff: SearchTerm = ""
+    assignee: SearchTerm = ""
+    unassigned: bool = False
+    ticket: str = Field(default="", max_length=500)
+    held: bool | None = None
+    since: AwareDatetime | None = None
+    until: AwareDatetime | None = None
+    after: SearchTerm = ""
+    limit: Limit = PAGE
+
+
+class GroupQuery(RequestModel):
+    """The state of the dead letters to group."""
+
+    state: LetterState = "open"
+
+
+class ActionQuery(RequestModel):
+    """A page of actions: on the whole trust, one dead letter or one run. ``after`` is an action's number."""
+
+    letter: SearchTerm = ""
+    operation: int = Field(default=0, ge=0)
+    after: int = Field(default=0, ge=0)
+    limit: Limit = PAGE
+
+
+class EditRequest(Reason):
+    """New values by column; an empty one removes the column. ``edits`` is the number of edits that you saw."""
+
+    columns: dict[str, str]
+    edits: int | None = None
+
+
+class LetterSelection(Reason):
+    """The dead letters named in ``ids``, or all that ``match``."""
+
+    ids: list[str] = Field(default_factory=list, max_length=10_000)
+    match: LetterFilter | None = None
+
+
+class AssignRequest(LetterSelection):
+    """The assignee; empty for nobody."""
+
+    assignee: str = Field(default="", max_length=100)
+
+
+class HoldRequest(LetterSelection):
+    """The time before which nobody may replay them. Null ends the hold."""
+
+    until: AwareDatetime | None = None
+
+
+class LinkRequest(LetterSelection):
+    """The ticket; empty for none."""
+
+    ticket: str = Field(default="", max_length=500)
+
+
+class LetterSummary(ResponseModel):
+    """A dead letter without its record."""
+
+    vpd: str
+    id: str
+    state: str
+    code: str
+    reason: str
+    meaning: str
+    advice: str
+    type: str
+    queue: str
+    cause: str
+    file: str
+    line: int
+    failures: int
+    replays: int
+    first_at: Timestamp
+    last_at: Timestamp
+    sent_at: Timestamp | None
+    closed_at: Timestamp | None
+    outcome: str
+    edited: bool
+    edits: int
+    assignee: str
+    hold_until: Timestamp | None
+    ticket: str
+
+
+class RecordFault(ResponseModel):
+    """A validation error in a record."""
+
+    code: str
+    column: str
+    text: str
+    advice: str
+
+
+class LetterDetail(LetterSummary):
+    """A dead letter with its masked columns and its current validation errors."""
+
+    columns: dict[str, str]
+    faults: list[RecordFault]
+
+
+class ColumnChange(ResponseModel):
+    """A changed column. A value is null where the column was absent."""
+
+    column: str
+    before: str | None
+    after: str | None
+
+
+class LetterEdit(ResponseModel):
+    """One edit of a record."""
+
+    number: int
+    at: Timestamp
+    who: str
+    why: str
+    changes: list[ColumnChange]
+
+
+class LetterGroup(ResponseModel):
+    """The dead letters with one cause. ``more`` is whether there are more than were counted."""
+
+    cause: str
+    code: str
+    queue: str
+    type: str
+    meaning: str
+    advice: str
+    letters: int
+    more: bool
+    first_at: Timestamp
+    last_at: Timestamp
+
+
+class AgeAlarm(ResponseModel):
+    """The oldest open dead letter that is not on hold, and whether it is too old."""
+
+    oldest: str | None
+    oldest_seconds: int
+    alarm_hours: int | float
+    alarm: bool
+
+
+class LetterAction(Attributed):
+    """An action on a dead letter or a run. ``before`` and ``after`` hold its changed attributes, never the record."""
+
+    number: int
+    letter: str
+    at: Timestamp
+    action: str
+    columns: list[str]
+    operation: int
+    before: dict[str, Any]
+    after: dict[str, Any]
+
+
+class LetterCount(ResponseModel):
+    """How many dead letters were changed."""
+
+    letters: int
+
+
+class LetterResult(ResponseModel):
+    """A dead letter's state after an action."""
+
+    id: str
+    state: str
+
+
+class EditResult(ResponseModel):
+    """The columns that changed. ``state`` is present if the record was also replayed."""
+
+    id: str
+    changed: list[str]
+    state: str = ""
+
+
+def _audit(action: str) -> Audit:
+    return Audit(action, "{letter}", stored_by_handler=True)
+
+
+_PATH: Final = f"{TRUST}/dead-letters"
+_LETTER: Final = f"{_PATH}/{{letter}}"
+
+LIST_LETTERS: Final = Operation("console", "GET", _PATH, LetterQuery, list[LetterSummary])
+LIST_GROUPS: Final = Operation("console", "GET", f"{_PATH}/groups", GroupQuery, list[LetterGroup])
+GET_ALARM: Final = Operation("console", "GET", f"{_PATH}/alarm", NoParameters, AgeAlarm)
+LIST_ACTIONS: Final = Operation("console", "GET", f"{_PATH}/audit", ActionQuery, list[LetterAction])
+ASSIGN_LETTERS: Final = Operation("console", "POST", f"{_PATH}/assign", AssignRequest, LetterCount, _audit("assign"))
+HOLD_LETTERS: Final = Operation("console", "POST", f"{_PATH}/hold", HoldRequest, LetterCount, _audit("hold"))
+ADD_NOTE: Final = Operation("console", "POST", f"{_PATH}/note", LetterSelection, LetterCount, _audit("note"))
+LINK_TICKET: Final = Operation("console", "POST", f"{_PATH}/link", LinkRequest, LetterCount, _audit("link"))
+GET_LETTER: Final = Operation("console", "GET", _LETTER, NoParameters, LetterDetail)
+LIST_EDITS: Final = Operation("console", "GET", f"{_LETTER}/edits", NoParameters, list[LetterEdit])
+REPLAY_LETTER: Final = Operation("console", "POST", f"{_LETTER}/replay", Reason, LetterResult, _audit("replay"), 202)
+DISCARD_LETTER: Final = Operation("console", "POST", f"{_LETTER}/discard", Reason, LetterResult, _audit("discard"))
+REOPEN_LETTER: Final = Operation("console", "POST", f"{_LETTER}/undo", Reason, LetterResult, _audit("undo"))
+EDIT_LETTER: Final = Operation("console", "POST", f"{_LETTER}/edit", EditRequest, EditResult, _audit("edit"))
+EDIT_AND_REPLAY_LETTER: Final = Operation(
+    "console", "POST", f"{_LETTER}/edit-and-replay", EditRequest, EditResult, _audit("edit"), 202
+)

@@ -1,0 +1,269 @@
+"""The contract of ``ingest``: files and their lines, requests for a full file, and batches sent by HTTP."""
+
+from datetime import date
+from typing import Final, Literal
+
+from pydantic import Field
+
+from shared.choices import PAGE, FileStatus
+from shared.contracts.base import (
+    TRUST,
+    Attributed,
+    Counts,
+    Cursor,
+    Limit,
+    NoParameters,
+    Reason,
+    RequestModel,
+    ResponseModel,
+    Timestamp,
+)
+from shared.contracts.operation import Audit, Operation
+
+MAX_FEED_DAYS: Final = 60
+MAX_BATCH_RECORDS: Final = 5000
+
+
+class FileQuery(RequestModel):
+    """A page of files, newest first.
+
+    ``after`` and ``before`` are ``<received_at>~<name>~<sha256>`` of a neighbouring page's last or first file.
+    ``unsettled`` lists only files that are waiting or in progress. ``requests=false`` leaves out HTTP batches.
+    """
+
+    status: FileStatus | None = None
+    unsettled: bool = False
+    requests: bool = True
+    after: Cursor = ""
+    before: Cursor = ""
+    limit: Limit = PAGE
+
+
+class FileDecision(Reason):
+    """``sha256``, or a prefix of it, chooses between files of the same name."""
+
+    sha256: str = Field(default="", pattern=r"^[0-9a-f]{0,64}$")
+
+
+class UploadQuery(RequestModel):
+    """The name of an uploaded file, and the folder that it would have arrived in."""
+
+    name: str = Field(pattern=r"^[^/\\\x00-\x1f]{1,200}$")
+    origin: Literal["esr", "lms", "trust"] = "esr"
+
+
+class FeedDayQuery(RequestModel):
+    """How many days to list, back from today."""
+
+    days: int = Field(default=14, ge=1, le=MAX_FEED_DAYS)
+
+
+class ReceiptQuery(RequestModel):
+    """A page of a batch's records."""
+
+    offset: int = Field(default=0, ge=0, le=MAX_BATCH_RECORDS)
+    limit: Limit = 100
+
+
+class FileFault(ResponseModel):
+    """A validation error or warning. ``line`` is 0 if it concerns the whole file."""
+
+    code: str
+    line: int
+    column: str | None
+    text: str
+
+
+class FileSummary(ResponseModel):
+    """A file's status. ``accounted`` counts its records by outcome, ``reasons`` the parked and ignored by reason."""
+
+    vpd: str
+    name: str
+    received_at: Timestamp
+    kind: str
+    status: str
+    code: str
+    reason: str
+    faults: list[FileFault]
+    warned_records: int
+    repeats: int
+    records: int
+    accounted: Counts
+    reasons: Counts
+    adds_up: bool
+    released: bool
+    answered: bool
+    sha256: str
+
+
+class FileConfirmation(ResponseModel):
+    """A confirmation written for ESR. ``delivered_at`` is empty until it is delivered."""
+
+    name: str
+    status: str
+    delivered_at: str
+
+
+class FileDetail(FileSummary):
+    """One arrival of a file. ``offers`` names the actions that an operator can take."""
+
+    confirmations: list[FileConfirmation]
+    offers: list[str]
+
+
+class LineOutcome(ResponseModel):
+    """The outcome of one line. ``code`` is present if it was dead-lettered."""
+
+    file: str
+    line: int
+    fate: str
+    rule: str
+    reason: str
+    code: str = ""
+
+
+class FileActionResult(ResponseModel):
+    """A file's status after an action."""
+
+    vpd: str
+    file: str
+    sha256: str
+    status: str
+
+
+class UploadedFile(ResponseModel):
+    """The name under which an upload was stored."""
+
+    vpd: str
+    name: str
+    sha256: str
+
+
+class AbsentPerson(ResponseModel):
+    """A person whom a full file left out."""
+
+    person_id: str
+    absent_from: str
+    last_file: str
+
+
+class CalendarAlarm(ResponseModel):
+    """An alarm raised by the file calendar."""
+
+    kind: str
+    subject: str
+    raised_at: Timestamp
+
+
+class FullFileRequest(Attributed):
+    """An earlier request for a full file. ``as_at`` is UK local time without an offset."""
+
+    file: str
+    as_at: Timestamp
+    delivered: bool
+
+
+class RequestedFullFile(ResponseModel):
+    """The request that will be sent to ESR. ``as_at`` is UK local time without an offset."""
+
+    vpd: str
+    file: str
+    as_at: Timestamp
+
+
+class FeedDay(ResponseModel):
+    """Whether a day's file from ESR was applied in its night, and its issues by kind."""
+
+    vpd: str
+    day: date
+    applied: bool
+    issues: Counts
+
+
+class AcceptedBatch(ResponseModel):
+    """The receipt for a batch."""
+
+    receipt: str
+    records: int
+    status_url: str
+
+
+class BatchError(ResponseModel):
+    """A validation error in a batch. ``index`` counts from 0, and is null if it concerns the whole batch."""
+
+    index: int | None
+    field: str
+    code: str
+    text: str
+
+
+class RejectedBatch(ResponseModel):
+    """Every validation error of a batch. None of it was stored."""
+
+    detail: str
+    faults: list[BatchError]
+
+
+class RecordOutcome(ResponseModel):
+    """The outcome of one record of a batch."""
+
+    reference: str
+    line: int
+    fate: str
+    rule: str
+    reason: str
+    code: str = ""
+
+
+class Receipt(ResponseModel):
+    """The outcome of a batch. It has either ``completions`` or ``people``."""
+
+    receipt: str
+    status: str
+    code: str
+    reason: str
+    accounted: Counts
+    reasons: Counts
+    adds_up: bool
+    records: int
+    purged: bool
+    completions: list[RecordOutcome] = Field(default_factory=list)
+    people: list[RecordOutcome] = Field(default_factory=list)
+    next_offset: int | None
+
+
+_FILE: Final = f"{TRUST}/files/{{name}}"
+
+LIST_FILES: Final = Operation("ingest", "GET", f"{TRUST}/files", FileQuery, list[FileSummary])
+GET_FILE: Final = Operation("ingest", "GET", _FILE, NoParameters, list[FileDetail])
+GET_LINE: Final = Operation("ingest", "GET", f"{_FILE}/lines/{{line}}", NoParameters, LineOutcome)
+RELEASE_FILE: Final = Operation(
+    "ingest", "POST", f"{_FILE}/release", FileDecision, FileActionResult, Audit("files: release", "{name}")
+)
+DISCARD_FILE: Final = Operation(
+    "ingest", "POST", f"{_FILE}/discard", FileDecision, FileActionResult, Audit("files: discard", "{name}")
+)
+RECHECK_FILE: Final = Operation(
+    "ingest", "POST", f"{_FILE}/recheck", FileDecision, FileActionResult, Audit("files: recheck", "{name}")
+)
+FILE_ACTIONS: Final = {"release": RELEASE_FILE, "discard": DISCARD_FILE, "recheck": RECHECK_FILE}
+UPLOAD_FILE: Final = Operation(
+    "ingest", "POST", f"{TRUST}/files", UploadQuery, UploadedFile, Audit("files: hand in", "{name}"), 202
+)
+
+LIST_ABSENT_PEOPLE: Final = Operation("ingest", "GET", f"{TRUST}/absent", NoParameters, list[AbsentPerson])
+LIST_ALARMS: Final = Operation("ingest", "GET", f"{TRUST}/alarms", NoParameters, list[CalendarAlarm])
+LIST_ALL_FEED_DAYS: Final = Operation("ingest", "GET", "/v1/feed-days", FeedDayQuery, list[FeedDay])
+LIST_FEED_DAYS: Final = Operation("ingest", "GET", f"{TRUST}/feed-days", FeedDayQuery, list[FeedDay])
+LIST_FULL_FILE_REQUESTS: Final = Operation(
+    "ingest", "GET", f"{TRUST}/snapshot-requests", NoParameters, list[FullFileRequest]
+)
+REQUEST_FULL_FILE: Final = Operation(
+    "ingest", "POST", f"{TRUST}/snapshot-requests", Reason, RequestedFullFile, Audit("files: request", "full file"), 202
+)
+
+# A batch is a data feed, not an operator's action: its sender is stored with its file, not in the audit trail.
+# The handlers validate the body themselves, so that every error is listed with its code.
+SEND_COMPLETIONS: Final = Operation("ingest", "POST", f"{TRUST}/completions", NoParameters, AcceptedBatch, status=202)
+SEND_NON_STAFF: Final = Operation("ingest", "POST", f"{TRUST}/non-staff", NoParameters, AcceptedBatch, status=202)
+GET_RECEIPT: Final = Operation("ingest", "GET", f"{TRUST}/receipts/{{receipt}}", ReceiptQuery, Receipt)

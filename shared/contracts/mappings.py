@@ -1,0 +1,268 @@
+"""The contract of ``competency`` for mappings between competences and certifications."""
+
+from datetime import date
+from typing import Annotated, Any, Final
+
+from pydantic import Field
+
+from shared.contracts.base import (
+    TRUST,
+    Attributed,
+    Counts,
+    NoParameters,
+    Reason,
+    RequestModel,
+    ResponseModel,
+    SampleLimit,
+    Timestamp,
+)
+from shared.contracts.competency import SampleQuery, TrainingDecision
+from shared.contracts.operation import Audit, Operation
+
+MappingDocument = dict[str, Any]
+"""A set of mappings. ``shared.config.mappings`` owns this format and explains its errors; see docs/mapping.md."""
+
+_Document = Annotated[MappingDocument, Field(description="A set of mappings, as described in docs/mapping.md.")]
+
+
+class DraftRequest(Reason):
+    """The complete content of the draft."""
+
+    content: _Document
+
+
+class ApplyRequest(Reason):
+    """The day on which the draft takes effect; today by default."""
+
+    day: date | None = None
+
+
+class PreviewQuery(RequestModel):
+    """How many person IDs to list for each change."""
+
+    limit: SampleLimit = 10
+
+
+class ScheduledVersion(ResponseModel):
+    """A version that takes effect on a later day."""
+
+    version: int
+    from_: date = Field(alias="from")
+
+
+class Draft(ResponseModel):
+    """The draft, and who last changed it."""
+
+    version: int
+    who: str
+    why: str
+    at: Timestamp
+    content: _Document
+
+
+class Mappings(ResponseModel):
+    """The active mappings, the scheduled version and the draft."""
+
+    version: int
+    in_force: _Document
+    later: ScheduledVersion | None
+    draft: Draft | None
+
+
+class MappingAction(Attributed):
+    """An entry in the history of the mappings."""
+
+    at: Timestamp
+    action: str
+    version: int
+
+
+class UnmappedTraining(ResponseModel):
+    """A competence or certification that has records and no mapping."""
+
+    kind: str
+    name: str
+    competence_id: str | None
+    records: int
+    people: int
+
+
+class RenewalWarning(TrainingDecision):
+    """A decision on which ESR and the LMS reach different dates."""
+
+    person_id: str
+    warning: str
+
+
+class RenewalWarnings(ResponseModel):
+    """Warnings counted by code, with examples."""
+
+    codes: Counts
+    warnings: list[RenewalWarning]
+
+
+class Certification(ResponseModel):
+    """A certification in the LMS, and the competences mapped to it."""
+
+    idnumber: str
+    name: str
+    renewal: str
+    active_period: str
+    window_period: str
+    minimum_active_period: str
+    mapped: list[str]
+
+
+class CertificationChoice(ResponseModel):
+    """A certification that can be mapped. Name and period are empty if the LMS does not list them."""
+
+    idnumber: str
+    name: str
+    period: str
+
+
+class ProposedMapping(ResponseModel):
+    """An unmapped competence, and the certification that fits it best."""
+
+    competence_id: str
+    competence: str
+    subject: str
+    period: str
+    people: int
+    direction: str
+    ended: bool
+    certification: str
+    sure: bool
+    reason: str
+    others: list[str]
+
+
+class Proposal(ResponseModel):
+    """Proposed mappings. ``listed`` is whether the certifications come from the LMS's own list."""
+
+    version: int
+    listed: bool
+    certifications: list[CertificationChoice]
+    competences: list[ProposedMapping]
+
+
+class CompetenceDefinition(ResponseModel):
+    """A competence in ESR. Subject, level, topic and period are null outside the CSTF."""
+
+    competence_id: str
+    competence: str
+    from_: date = Field(alias="from")
+    until: date | None
+    subject: str | None
+    level: str | None
+    topic: str | None
+    period: str | None
+
+
+class SavedDraft(ResponseModel):
+    """The draft's version, and its number of mappings."""
+
+    version: int
+    mappings: int
+
+
+class DiscardedDraft(ResponseModel):
+    """The version that was discarded."""
+
+    discarded: int
+
+
+class MappingFinding(ResponseModel):
+    """An error or warning. ``mappings`` are the rows that it concerns, counted from 1."""
+
+    code: str
+    level: str
+    mappings: list[int]
+    sentence: str
+
+
+class MappingCheck(ResponseModel):
+    """The result of validating a version."""
+
+    version: int
+    errors: int
+    findings: list[MappingFinding]
+
+
+class AffectedPeople(ResponseModel):
+    """A number of people, with examples."""
+
+    people: int
+    person_ids: list[str]
+
+
+class PreviewTotals(ResponseModel):
+    """How many people gain and lose training in one direction."""
+
+    gain: int
+    lose: int
+
+
+class PreviewChange(ResponseModel):
+    """Who gains and who loses through one mapping."""
+
+    direction: str
+    competence_id: str
+    competence: str
+    certification: str
+    gain: AffectedPeople
+    lose: AffectedPeople
+
+
+class Preview(ResponseModel):
+    """What applying the draft would change. ``people`` is keyed by direction."""
+
+    version: int
+    in_place_of: int
+    people_looked_at: int
+    people: dict[str, PreviewTotals]
+    changes: list[PreviewChange]
+
+
+class AppliedVersion(ScheduledVersion):
+    """The version that was applied, and how many people will be derived again."""
+
+    people: int
+
+
+class UndoneVersion(ResponseModel):
+    """The version that was undone, and the one that is active now."""
+
+    undone: int
+    version: int
+    people: int
+
+
+_PATH: Final = f"{TRUST}/mappings"
+
+GET_MAPPINGS: Final = Operation("competency", "GET", _PATH, NoParameters, Mappings)
+GET_VERSION: Final = Operation("competency", "GET", f"{_PATH}/versions/{{number}}", NoParameters, MappingDocument)
+LIST_HISTORY: Final = Operation("competency", "GET", f"{_PATH}/history", NoParameters, list[MappingAction])
+LIST_UNMAPPED: Final = Operation("competency", "GET", f"{_PATH}/missing", NoParameters, list[UnmappedTraining])
+LIST_WARNINGS: Final = Operation("competency", "GET", f"{_PATH}/warnings", SampleQuery, RenewalWarnings)
+LIST_CERTIFICATIONS: Final = Operation(
+    "competency", "GET", f"{_PATH}/certifications", NoParameters, list[Certification]
+)
+GET_PROPOSAL: Final = Operation("competency", "GET", f"{_PATH}/proposal", NoParameters, Proposal)
+LIST_DEFINITIONS: Final = Operation(
+    "competency", "GET", f"{_PATH}/definitions", NoParameters, list[CompetenceDefinition]
+)
+CHECK_DRAFT: Final = Operation("competency", "GET", f"{_PATH}/check", NoParameters, MappingCheck)
+PREVIEW_DRAFT: Final = Operation("competency", "GET", f"{_PATH}/preview", PreviewQuery, Preview, slow=True)
+SAVE_DRAFT: Final = Operation(
+    "competency", "POST", f"{_PATH}/draft", DraftRequest, SavedDraft, Audit("mappings: draft", "draft")
+)
+DISCARD_DRAFT: Final = Operation(
+    "competency", "POST", f"{_PATH}/discard", Reason, DiscardedDraft, Audit("mappings: discard", "draft")
+)
+APPLY_DRAFT: Final = Operation(
+    "competency", "POST", f"{_PATH}/apply", ApplyRequest, AppliedVersion, Audit("mappings: apply", "draft"), 202
+)
+UNDO_VERSION: Final = Operation(
+    "competency", "POST", f"{_PATH}/undo", Reason, UndoneVersion, Audit("mappings: undo", "mappings"), 202
+)

@@ -1,0 +1,255 @@
+"""The contract of ``people``: derived people, suspected duplicates and the restriction."""
+
+from datetime import date
+from typing import Any, Final, Literal
+
+from pydantic import Field
+
+from shared.contracts.base import (
+    STORABLE,
+    TRUST,
+    Attributed,
+    Counts,
+    DayOrEmpty,
+    Limit,
+    NoParameters,
+    Reason,
+    RequestModel,
+    ResponseModel,
+    RevealQuery,
+    Timestamp,
+)
+from shared.contracts.operation import Audit, Operation
+
+
+class LimitQuery(RequestModel):
+    """How many people to list."""
+
+    limit: Limit = 100
+
+
+class PersonSearch(RequestModel):
+    """A person ID or an employee number."""
+
+    q: str = Field(min_length=1, max_length=60)
+
+
+class DuplicateQuery(RevealQuery):
+    """A page of pairs. ``after`` is ``<person ID>~<other person ID>`` of the previous page's last pair."""
+
+    state: Literal["open", "gone", "same", "different", ""] = "open"
+    limit: Limit = 100
+    after: str = Field(default="", max_length=200, pattern=STORABLE)
+
+
+class PairDecision(Reason):
+    """Whether two records are the same person."""
+
+    decision: Literal["same", "different", "undo"]
+
+
+class DuePerson(ResponseModel):
+    """A person whose state may change on a day without any file."""
+
+    person_id: str
+    state: str
+    due: date
+
+
+class PersonSummary(ResponseModel):
+    """A search result. Empty values are absent."""
+
+    person_id: str
+    state: str
+    employee_number: str = ""
+    hire_date: DayOrEmpty = ""
+    termination_date: DayOrEmpty = ""
+    same_as: str = ""
+
+
+class JobAssignment(ResponseModel):
+    """An active assignment. Empty values are absent."""
+
+    assignment_id: str
+    assignment_number: str = ""
+    primary: bool = False
+    paused: bool = False
+    position_id: str = ""
+    position_name: str = ""
+    organisation_id: str = ""
+    start: DayOrEmpty = ""
+    end: DayOrEmpty = ""
+    manager_person_id: str = ""
+    manager_assignment_id: str = ""
+
+
+class SourceFact(ResponseModel):
+    """A record that a person is derived from. ``columns`` are those of the file's profile."""
+
+    entity: str
+    key: str
+    slice: str
+    file: str
+    line: int
+    columns: dict[str, Any]
+
+
+class PersonDetail(PersonSummary):
+    """A person as derived for today. Empty values are absent, and masked ones are ``***``."""
+
+    revision: int = 0
+    applicant_number: str = ""
+    title: str = ""
+    first_name: str = ""
+    middle_names: str = ""
+    last_name: str = ""
+    preferred_name: str = ""
+    email: str = ""
+    assignment_number: str = ""
+    position_name: str = ""
+    organisation_id: str = ""
+    paused: bool = False
+    birth_date: str = ""
+    ni_number: str = ""
+    position_id: str = ""
+    organisation_name: str = ""
+    location_id: str = ""
+    staff_group: str = ""
+    assignment_category: str = ""
+    job_role: str = ""
+    grade: str = ""
+    payroll: str = ""
+    manager_person_id: str = ""
+    applying: bool = False
+    kind: str = ""
+    jobs: list[JobAssignment] = Field(default_factory=list)
+    same_human: list[str]
+    facts: list[SourceFact]
+
+
+class DuplicateCandidate(ResponseModel):
+    """One record of a pair. Personal values are absent unless revealed."""
+
+    person_id: str
+    state: str
+    first_name: str = ""
+    last_name: str = ""
+    birth_date: DayOrEmpty = ""
+    ni_number: str = ""
+
+
+class DuplicatePair(ResponseModel):
+    """Two records that may be the same person. ``agree`` names the columns that they have in common."""
+
+    person_id: str
+    other_person_id: str
+    state: str
+    agree: list[str]
+    who: str
+    why: str
+    decided_at: Timestamp | None
+    people: list[DuplicateCandidate]
+
+
+class PairState(ResponseModel):
+    """A pair's state after a decision."""
+
+    person_id: str
+    other_person_id: str
+    state: str
+
+
+class Selection(ResponseModel):
+    """Values that select assignments, as in ``bridge.yaml``."""
+
+    payrolls: list[str] = Field(default_factory=list)
+    positions: list[str] = Field(default_factory=list)
+    organisations: list[str] = Field(default_factory=list)
+    staff_groups: list[str] = Field(default_factory=list)
+    assignment_categories: list[str] = Field(default_factory=list)
+    assignment_numbers: list[str] = Field(default_factory=list)
+
+
+class RestrictionSettings(ResponseModel):
+    """Which people are in scope, as in ``bridge.yaml``."""
+
+    include: Selection | None = None
+    exclude: Selection | None = None
+
+
+class ActiveRestriction(ResponseModel):
+    """The restriction in use, and who applied it."""
+
+    content: RestrictionSettings
+    at: Timestamp
+    who: str
+    why: str
+
+
+class RestrictionEffect(ResponseModel):
+    """The people who would move from one state to another."""
+
+    people: int
+    person_ids: list[str]
+
+
+class RestrictionChange(Attributed):
+    """An earlier change of the restriction."""
+
+    at: Timestamp
+    action: str
+    subject: str
+
+
+class Restriction(ResponseModel):
+    """The active restriction, a changed one that is not applied yet, and its effect by ``<state> to <state>``."""
+
+    applied: ActiveRestriction
+    waiting: RestrictionSettings | None
+    effect: dict[str, RestrictionEffect]
+    history: list[RestrictionChange]
+
+
+class RestrictionResult(ResponseModel):
+    """The restriction that was applied, and how many people will be derived again."""
+
+    applied: RestrictionSettings
+    people: int
+
+
+_PAIR: Final = f"{TRUST}/duplicates/{{one}}/{{other}}"
+
+COUNT_PEOPLE: Final = Operation("people", "GET", f"{TRUST}/people/summary", NoParameters, Counts)
+LIST_DUE_PEOPLE: Final = Operation("people", "GET", f"{TRUST}/people/due", LimitQuery, list[DuePerson])
+SEARCH_PEOPLE: Final = Operation("people", "GET", f"{TRUST}/people", PersonSearch, list[PersonSummary])
+GET_PERSON: Final = Operation(
+    "people",
+    "GET",
+    f"{TRUST}/people/{{person_id}}",
+    RevealQuery,
+    PersonDetail,
+    Audit("revealed a person", people=("person_id",), only_if="reveal"),
+)
+LIST_DUPLICATES: Final = Operation(
+    "people",
+    "GET",
+    f"{TRUST}/duplicates",
+    DuplicateQuery,
+    list[DuplicatePair],
+    Audit("revealed duplicates", "{state}", default="all", only_if="reveal"),
+)
+GET_DUPLICATE: Final = Operation(
+    "people",
+    "GET",
+    _PAIR,
+    RevealQuery,
+    DuplicatePair,
+    Audit("revealed duplicates", people=("one", "other"), only_if="reveal"),
+)
+DECIDE_DUPLICATE: Final = Operation(
+    "people", "POST", _PAIR, PairDecision, PairState, Audit("duplicates: {decision}", people=("one", "other"))
+)
+GET_RESTRICTION: Final = Operation("people", "GET", f"{TRUST}/restriction", LimitQuery, Restriction, slow=True)
+APPLY_RESTRICTION: Final = Operation(
+    "people", "POST", f"{TRUST}/restriction", Reason, RestrictionResult, Audit("people: restrict", "restriction"), 202
+)

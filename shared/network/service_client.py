@@ -1,0 +1,146 @@
+"""The typed client with which the command line and the console call the services."""
+
+import re
+from collections.abc import Callable, Mapping
+from functools import cache
+from typing import Any, Final, ParamSpec, Self, TypeVar
+from urllib.parse import quote
+
+import httpx2
+from pydantic import ValidationError
+from pydantic_core import to_jsonable_python
+
+from shared.contracts.operation import READ_TIMEOUT_SECONDS, AnyOperation, Operation
+from shared.errors import BridgeError
+from shared.network.http_client import create_internal_client
+from shared.network.tls import describe_failure
+from shared.service.credentials import WHO_HEADER, get_relay_headers
+
+Fields = ParamSpec("Fields")
+Result = TypeVar("Result")
+
+Connect = Callable[[str], httpx2.AsyncClient]
+"""Returns the HTTP client for the service with that name."""
+
+_REFUSAL_STATUSES: Final = frozenset({400, 409, 413, 422})
+_ERROR_CODE: Final = re.compile(r"^[A-Z_]+: ")
+_NO_REASON: Final = "The service gives no reason."
+
+
+class ServiceError(BridgeError):
+    """A call failed. ``status`` is 0 if there was no valid response; ``detail`` is the service's own, if any."""
+
+    def __init__(self, sentence: str, service: str = "", status: int = 0, detail: object = None) -> None:
+        super().__init__(sentence)
+        self.service = service
+        self.status = status
+        self.detail = detail
+
+
+class ServiceUnavailableError(ServiceError):
+    """The service did not respond, failed or rejected the token. An action may still have been carried out."""
+
+    code = "READ"
+    retryable = True
+
+
+class RefusedError(ServiceError):
+    """The service refused the request. The message is its reason, ready to show to a user."""
+
+    code = "REFUSED"
+
+
+class NotFoundError(RefusedError):
+    """The service does not have what the request names."""
+
+
+class ServiceClient:
+    """Calls operations and returns their response models.
+
+    Requests are checked by mypy and validated by the service, so a user's invalid input raises RefusedError.
+    """
+
+    def __init__(self, connect: Connect, who: str = "") -> None:
+        """``who`` is the name that the audit trail records for requests without a body, such as a reveal."""
+        self._connect = cache(connect)
+        self._who = who
+
+    @classmethod
+    def over_http(cls, urls: str | Mapping[str, str], token: str, who: str = "") -> Self:
+        """Return a client for running services: at one URL whatever the operation, or at a URL for each service."""
+
+        def connect(service: str) -> httpx2.AsyncClient:
+            url = urls if isinstance(urls, str) else urls[service]
+            headers = {"Authorization": f"Bearer {token}"}
+            return create_internal_client(base_url=url, headers=headers, timeout=READ_TIMEOUT_SECONDS)
+
+        return cls(connect, who)
+
+    async def call(self, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs) -> Result:
+        """Call an operation with the fields of its request model. Raises ServiceError."""
+        return _parse(operation, await self.send(operation, fields))
+
+    async def upload(
+        self, operation: Operation[Fields, Result], content: bytes, /, *_: Fields.args, **fields: Fields.kwargs
+    ) -> Result:
+        """Call an operation whose body is a file. Raises ServiceError."""
+        return _parse(operation, await self.send(operation, fields, content))
+
+    async def download(self, operation: Operation[Fields, Any], /, *_: Fields.args, **fields: Fields.kwargs) -> bytes:
+        """Return the body of a response that is not JSON, such as a spreadsheet. Raises ServiceError."""
+        return (await self.send(operation, fields)).content
+
+    async def send(
+        self, operation: AnyOperation, fields: Mapping[str, object], content: bytes | None = None
+    ) -> httpx2.Response:
+        """Send a request and return its successful response. Raises ServiceError."""
+        values, service = to_jsonable_python(fields), operation.service
+        has_json_body = operation.method != "GET" and content is None
+        try:
+            response = await self._connect(service).request(
+                operation.method,
+                operation.url,
+                params=None if has_json_body else {name: value for name, value in values.items() if value is not None},
+                json=values if has_json_body else None,
+                content=content,
+                headers=get_relay_headers() | ({WHO_HEADER: quote(self._who)} if self._who else {}),
+                timeout=operation.timeout_seconds,
+            )
+        except (httpx2.HTTPError, OSError) as error:
+            raise ServiceUnavailableError(f"{service} does not answer ({describe_failure(error)})", service) from error
+        if not response.is_success:
+            raise _create_error(service, response)
+        return response
+
+
+def _parse(operation: Operation[..., Result], response: httpx2.Response) -> Result:
+    service = operation.service
+    try:
+        return operation.parse(response.json())
+    except ValidationError:  # not chained: its text may quote personal data
+        message = f"{service} sent an unexpected response; check its URL and its version"
+        raise ServiceUnavailableError(message, service) from None
+    except ValueError:
+        raise ServiceUnavailableError(f"{service} did not answer with JSON", service) from None
+
+
+def _create_error(service: str, response: httpx2.Response) -> ServiceError:
+    status = response.status_code
+    try:
+        detail = response.json()["detail"]
+    except (ValueError, KeyError, TypeError):
+        detail = None
+    if status == 404:
+        return NotFoundError(_describe_refusal(detail), service, status, detail)
+    if status in _REFUSAL_STATUSES:
+        return RefusedError(_describe_refusal(detail), service, status, detail)
+    return ServiceUnavailableError(f"{service} answered {status}", service, status, detail)
+
+
+def _describe_refusal(detail: object) -> str:
+    """Return the service's reason. Invalid fields are named, and their values never quoted."""
+    if isinstance(detail, list):
+        names = [str(error["loc"][-1]) for error in detail if isinstance(error, dict) and error.get("loc")]
+        return f"Check these fields: {', '.join(names) or 'all'}."
+    reason = _ERROR_CODE.sub("", detail) if isinstance(detail, str) else ""
+    return reason[:1].upper() + reason[1:] or _NO_REASON
