@@ -115,7 +115,7 @@ async def _follow(config: Path, seen: Marks, server: uvicorn.Server, screen: Con
 async def _keep_working(bridge: Bridge, clock: Clock) -> None:
     """Let what people do on the pages go its way: a replayed record is applied within seconds."""
     console = bridge.components["console"]
-    notices = NoticeDesk(console.work, bridge.config, reads_within(bridge, clock), console.attention)
+    notices = NoticeDesk(console.work, bridge.config, reads_within(bridge, clock).client, console.attention)
     while True:
         await bridge.until_idle(at_once=False)
         await notices.run()

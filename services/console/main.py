@@ -16,16 +16,17 @@ from services.console.needs.api import make_needs_router
 from services.console.notices import desk
 from services.console.notices.api import make_notices_router
 from services.console.notices.desk import NoticeDesk
+from services.console.peers import create_peer_client
 from services.console.person_api import make_person_router
 from services.console.retelling_api import make_retelling_router
 from services.console.runs import lost
 from services.console.runs.api import make_runs_router
 from services.console.runs.planning import Planner
 from services.console.runs.running import Runner
-from services.console.web.reads import Reads, over_http
 from services.console.web.wiring import guard_of, pages_of
 from shared.messaging.consumer import Consumer
 from shared.messaging.topology import QUEUES
+from shared.network.service_client import ServiceClient
 from shared.service.component import Attention, Component, Context, Job
 from shared.service.runtime import serve
 
@@ -35,9 +36,9 @@ NAME = "console"
 def build(context: Context) -> Component:
     """Put the service together: one consumer for the dead letters of every queue."""
     schemas, limits = Schemas(context.config), Limits()
-    reads = over_http(context.config.console.services, context.api_token)
+    client = create_peer_client(context)
     matters = attention.matters_with(context.faults, partial(attention.list_unserved_matters, context))
-    notices = NoticeDesk(context.work, context.config, reads, matters)
+    notices = NoticeDesk(context.work, context.config, client, matters)
     console = ConsoleHandlers(context.work, schemas)
     planner = Planner(context.work, schemas, limits)
     runner = Runner(context.work, planner)
@@ -65,7 +66,7 @@ def build(context: Context) -> Component:
         attention=matters,
         figures=acknowledgements.read_metrics,
         leave=notices.close,
-        build_router=lambda: _routes(context, schemas, planner, watch, reads, notices, matters),
+        build_router=lambda: _routes(context, schemas, planner, watch, client, notices, matters),
         guard=guard_of(context),
         pages=pages_of(context),
     )
@@ -88,17 +89,17 @@ def _routes(
     schemas: Schemas,
     planner: Planner,
     watch: Watch,
-    reads: Reads,
+    client: ServiceClient,
     notices: NoticeDesk,
     matters: Attention,
 ) -> APIRouter:
     router = APIRouter()
     router.include_router(make_router(context.reader, context.work, schemas, watch))
     router.include_router(make_runs_router(context.reader, planner))
-    router.include_router(make_person_router(context.reader, context.work, reads))
-    router.include_router(make_retelling_router(reads, context.work))
+    router.include_router(make_person_router(context.reader, context.work, client))
+    router.include_router(make_retelling_router(client, context.work))
     router.include_router(make_notices_router(notices))
-    router.include_router(make_needs_router(context, reads, matters))
+    router.include_router(make_needs_router(context, client, matters))
     return router
 
 

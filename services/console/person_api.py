@@ -6,14 +6,15 @@ from fastapi import APIRouter, Depends, HTTPException
 
 from services.console.api import storable
 from services.console.person_file import handed_out
-from services.console.web.reads import ReadError, Reads
+from shared.contracts import common
 from shared.contracts import console as contract
 from shared.db.engine import Reader
 from shared.db.unit import Work
+from shared.network.service_client import ServiceClient, ServiceError
 from shared.service.routing import Vpd, handle
 
 
-def make_person_router(reader: Reader, work: Work, reads: Reads) -> APIRouter:
+def make_person_router(reader: Reader, work: Work, client: ServiceClient) -> APIRouter:
     """Return the route."""
     router = APIRouter(tags=["one person's file"], dependencies=[Depends(storable)])
 
@@ -27,12 +28,10 @@ def make_person_router(reader: Reader, work: Work, reads: Reads) -> APIRouter:
 
         async def ask(service: str) -> list[dict[str, Any]]:
             try:
-                told = await reads.get(service, vpd, "people", said.person_id, "file")
-            except ReadError:
-                told = None
-            if told is None:
-                raise HTTPException(503, f"{service} does not answer; the file would have a gap")
-            return list(told["sections"])
+                data = await client.call(common.GET_PERSONAL_DATA.on(service).at(vpd, said.person_id))
+            except ServiceError:
+                raise HTTPException(503, f"{service} does not answer; the file would have a gap") from None
+            return [section.to_json() for section in data.sections]
 
         return await handed_out(work, reader, ask, vpd, said.person_id, said.who, said.why)
 

@@ -1,34 +1,33 @@
 """API of ``console``: having every service tell again what it knows of a trust."""
 
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime
-from typing import Any
 
 from fastapi import APIRouter, Depends, HTTPException
 from sqlalchemy import insert
 
 from services.console.api import storable
+from services.console.peers import SERVICES
 from services.console.schema import DEEDS
-from services.console.web.reads import STEPS, ReadError, Reads
+from shared.contracts import common
 from shared.contracts import console as contract
 from shared.contracts.base import Reason
 from shared.db.unit import Work
+from shared.network.service_client import ServiceClient, ServiceError
 from shared.service.routing import Vpd, handle
 
-PATH = "retelling"
 
-
-def make_retelling_router(reads: Reads, work: Work) -> APIRouter:
+def make_retelling_router(client: ServiceClient, work: Work) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["telling again"], dependencies=[Depends(storable)])
 
     @handle(router, contract.GET_FULL_RESYNC)
-    async def standing(vpd: Vpd) -> Mapping[str, list[dict[str, Any]]]:
+    async def standing(vpd: Vpd) -> contract.ResyncStatus:
         """What each service has still to tell again."""
-        return await _each(vpd, {service: reads.get(service, vpd, PATH) for service in STEPS})
+        return await _call_all_services(vpd, lambda service: client.call(common.GET_RESYNC.on(service).at(vpd)))
 
     @handle(router, contract.START_FULL_RESYNC)
-    async def ask(vpd: Vpd, said: Reason) -> Mapping[str, list[dict[str, Any]]]:
+    async def ask(vpd: Vpd, said: Reason) -> contract.ResyncStatus:
         """Bring a trust to the state that its facts imply, whatever the broker forgot.
 
         Every service tells again what it knows, and the records of files that do not add up are sent again. Nothing is
@@ -38,20 +37,22 @@ def make_retelling_router(reads: Reads, work: Work) -> APIRouter:
         async with work.engine.begin() as connection:
             deed = {"vpd": vpd, "at": datetime.now(UTC), "who": said.who, "deed": "tell again", "why": said.why}
             await connection.execute(insert(DEEDS).values(deed | {"subject": "", "column": ""}))
-        why = {"why": said.why}
-        return await _each(vpd, {service: reads.act(service, vpd, PATH, who=said.who, said=why) for service in STEPS})
+        start = common.START_RESYNC.at(vpd)
+        return await _call_all_services(vpd, lambda service: client.call(start.on(service), who=said.who, why=said.why))
 
     return router
 
 
-async def _each(vpd: str, asked: Mapping[str, Any]) -> Mapping[str, list[dict[str, Any]]]:
-    found: dict[str, list[dict[str, Any]]] = {}
-    silent = []
-    for service, answer in asked.items():
+async def _call_all_services(
+    vpd: str, call: Callable[[str], Awaitable[list[common.PendingResync]]]
+) -> contract.ResyncStatus:
+    status: contract.ResyncStatus = {}
+    unavailable = []
+    for service in SERVICES:
         try:
-            found[service] = await answer or []
-        except ReadError:
-            silent.append(service)
-    if silent:
-        raise HTTPException(503, f"{', '.join(silent)} cannot be asked for trust {vpd}; try again in a moment")
-    return found
+            status[service] = await call(service)
+        except ServiceError:
+            unavailable.append(service)
+    if unavailable:
+        raise HTTPException(503, f"{', '.join(unavailable)} cannot be asked for trust {vpd}; try again in a moment")
+    return status

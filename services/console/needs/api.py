@@ -7,13 +7,13 @@ from fastapi import APIRouter, Depends, HTTPException
 from services.console.api import storable
 from services.console.needs import acknowledgements
 from services.console.needs.asking import Needs, ask
-from services.console.web.reads import Reads
 from shared.contracts import console as contract
+from shared.network.service_client import ServiceClient
 from shared.service.component import Attention, Context
 from shared.service.routing import Vpd, handle
 
 
-def make_needs_router(context: Context, reads: Reads, own: Attention) -> APIRouter:
+def make_needs_router(context: Context, client: ServiceClient, own: Attention) -> APIRouter:
     """Return the routes. ``own`` returns the console's own issues."""
     router = APIRouter(tags=["attention"], dependencies=[Depends(storable)])
 
@@ -21,7 +21,7 @@ def make_needs_router(context: Context, reads: Reads, own: Attention) -> APIRout
         """A trust that was removed is no longer served, and still has an issue."""
         trust, now = context.config.trust(vpd), context.work.clock.now()
         async with context.reader.trust(vpd) as connection:
-            needs = await ask(reads, own, connection, [trust] if trust else [], now)
+            needs = await ask(client, own, connection, [trust] if trust else [], now)
         if trust is None and not (needs.of(vpd) or needs.acknowledged_in(vpd)):
             raise HTTPException(404, "this bridge does not serve that trust")
         return needs
@@ -39,7 +39,7 @@ def make_needs_router(context: Context, reads: Reads, own: Attention) -> APIRout
     async def list_for_all_trusts() -> dict[str, dict[str, Any]]:
         """List the issues by VPD, including trusts that are not served. Issues of no trust are under the empty key."""
         async with context.work.reading() as connection:
-            needs = await ask(reads, own, connection, context.config.trusts, context.work.clock.now())
+            needs = await ask(client, own, connection, context.config.trusts, context.work.clock.now())
         vpds = {trust.vpd for trust in context.config.trusts} | {matter.vpd for matter in needs.matters}
         return {vpd: describe(needs, vpd) for vpd in sorted(vpds)}
 

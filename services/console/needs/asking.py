@@ -4,16 +4,18 @@ import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any, Final
+from typing import Final
 
 from sqlalchemy import func, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.needs.acknowledgements import Acknowledgement, load_all, split_acknowledged
+from services.console.peers import SERVICES
 from services.console.schema import MATTERS
-from services.console.web.reads import STEPS, ReadError, Reads
 from shared.attention.matters import URGENT, Matter, What
 from shared.config import TrustConfig
+from shared.contracts import common
+from shared.network.service_client import ServiceClient, ServiceError
 from shared.service.component import Attention
 
 PAGES: Final[Mapping[What, str]] = {
@@ -78,7 +80,7 @@ def rank(one: Matter) -> tuple[int, int]:
 
 
 async def ask(
-    reads: Reads,
+    client: ServiceClient,
     own: Attention,
     connection: AsyncConnection,
     trusts: Sequence[TrustConfig],
@@ -86,7 +88,7 @@ async def ask(
 ) -> Needs:
     """Ask every service, this one by ``own``, about these trusts."""
     vpd = trusts[0].vpd if len(trusts) == 1 else ""
-    said = await ask_services(reads, vpd) if trusts else {}
+    said = await ask_services(client, vpd) if trusts else {}
     served = {trust.vpd for trust in trusts}
     matters = [one for found in said.values() for one in found or () if one.vpd in served]
     mine = [one for one in await own(connection, trusts, now) if one.number]
@@ -99,19 +101,18 @@ async def ask(
     return Needs(open_, [service for service, found in said.items() if found is None], acknowledged)
 
 
-async def ask_services(reads: Reads, vpd: str = "") -> dict[str, list[Matter] | None]:
+async def ask_services(client: ServiceClient, vpd: str = "") -> dict[str, list[Matter] | None]:
     """Return what the other services say of one trust, or of all; None for one that does not answer."""
-    found = await asyncio.gather(*(_ask(reads, service, vpd) for service in STEPS))
-    return dict(zip(STEPS, found, strict=True))
+    found = await asyncio.gather(*(_ask(client, service, vpd) for service in SERVICES))
+    return dict(zip(SERVICES, found, strict=True))
 
 
-async def _ask(reads: Reads, service: str, vpd: str) -> list[Matter] | None:
+async def _ask(client: ServiceClient, service: str, vpd: str) -> list[Matter] | None:
+    operation = common.LIST_ISSUES.at(vpd) if vpd else common.LIST_ALL_ISSUES
     try:
-        return [_matter(one) for one in await reads.matters(service, vpd)]
-    except (ReadError, ValueError):  # or, during an upgrade, a kind that this release does not know
+        return [
+            Matter(issue.vpd, What(issue.what), issue.number, issue.code, issue.since, issue.latest)
+            for issue in await client.call(operation.on(service))
+        ]
+    except (ServiceError, ValueError):  # or, during an upgrade, a kind that this release does not know
         return None
-
-
-def _matter(said: Mapping[str, Any]) -> Matter:
-    since, latest = (datetime.fromisoformat(said[key]) if said.get(key) else None for key in ("since", "latest"))
-    return Matter(said["vpd"], What(said["what"]), said["number"], said["code"], since, latest)

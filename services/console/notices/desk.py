@@ -15,11 +15,11 @@ from services.console.notices.delivery import Dispatcher
 from services.console.notices.figures import read_night_figures
 from services.console.notices.recipients import HOSTING, Channel, list_channels
 from services.console.notices.words import MessageWriter, NightFigures
-from services.console.web.reads import Reads
 from shared.attention.matters import Cause
 from shared.clock import LONDON
 from shared.config import BridgeConfig
 from shared.db.unit import Work
+from shared.network.service_client import ServiceClient
 from shared.service.component import Attention
 
 JOB: Final = "notices"
@@ -30,11 +30,11 @@ POLL_SECONDS: Final = 60.0
 class NoticeDesk:
     """Notifies the channels of all trusts and of the hosting team."""
 
-    def __init__(self, work: Work, config: BridgeConfig, reads: Reads, own: Attention) -> None:
+    def __init__(self, work: Work, config: BridgeConfig, client: ServiceClient, own: Attention) -> None:
         """``own`` returns the console's own issues."""
         self._work = work
         self._config = config
-        self._reads = reads
+        self._client = client
         self._own = own
         self._channels = list_channels(config)
         self._dispatcher = Dispatcher(work, config)
@@ -69,7 +69,7 @@ class NoticeDesk:
     async def look(self, *, one_shot: bool = False) -> None:
         """Store the current issues, and queue the notifications that are due."""
         vpds, now = [trust.vpd for trust in self._config.trusts], self._work.clock.now()
-        reported = await ask_services(self._reads)
+        reported = await ask_services(self._client)
         unread = [service for service, matters in reported.items() if matters is None]
         async with self._work.engine.begin() as connection:
             if not await store.is_free(connection):
@@ -111,7 +111,7 @@ class NoticeDesk:
             due = rules.due(channel.settings, relevant, alerted, unread, last_summary, now, one_shot=one_shot)
             if any(notice.kind == "summary" for notice in due.notices):
                 vpds = {trust.vpd for trust in self._config.trusts if channel.vpd in (HOSTING, trust.vpd)}
-                figures |= await read_night_figures(self._reads, vpds - figures.keys(), unread, now)
+                figures |= await read_night_figures(self._client, vpds - figures.keys(), unread, now)
             writer = MessageWriter(self._config, channel.vpd, acknowledged)
             await store.note(connection, channel, due, [writer.write(n, today, figures) for n in due.notices], now)
 

@@ -13,6 +13,7 @@ import httpx2
 from shared.config.console import ServiceAddresses
 from shared.errors import BridgeError
 from shared.network.http_client import create_internal_client
+from shared.network.service_client import ServiceClient
 from shared.network.tls import describe_failure
 from shared.service.credentials import get_relay_headers
 
@@ -48,6 +49,7 @@ class Reads:
 
     def __init__(self, clients: Mapping[str, httpx2.AsyncClient]) -> None:
         self._clients = clients
+        self.client = ServiceClient(clients.__getitem__)
 
     async def get(self, service: str, vpd: str, *path: str, **params: str | int) -> Any:  # noqa: ANN401 - JSON
         """Return what a service says of a trust at ``path``; None when it says there is no such thing.

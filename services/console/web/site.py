@@ -24,6 +24,7 @@ from shared.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
 from shared.db.engine import Reader
 from shared.db.unit import Work
+from shared.network.service_client import ServiceClient
 from shared.saved.text import NotTextError
 from shared.service.credentials import SIGN_IN, use_credential
 
@@ -67,10 +68,15 @@ class Site:
         made.globals |= {"Right": Right}
         object.__setattr__(self, "templates", made)
 
+    @property
+    def client(self) -> ServiceClient:
+        """The typed client for the other services."""
+        return self.reads.client
+
     async def needs(self, trusts: Sequence[TrustConfig]) -> Needs:
         """Ask every service what of these trusts needs somebody now."""
         async with self.work.reading() as connection:
-            return await ask(self.reads, matters_with(self.faults), connection, trusts, self.clock.now())
+            return await ask(self.client, matters_with(self.faults), connection, trusts, self.clock.now())
 
     @property
     def secure(self) -> bool:

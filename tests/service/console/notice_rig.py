@@ -9,12 +9,16 @@ from fastapi import FastAPI, HTTPException
 
 from esrbridge.embedded import as_role
 from services.console.notices.desk import NoticeDesk
-from services.console.web.reads import STEPS, Reads
+from services.console.web.reads import STEPS
 from shared.clock import LONDON, FixedClock
 from shared.config import BridgeConfig
+from shared.contracts.confirmations import NightTotals
+from shared.contracts.ingest import FileSummary
 from shared.db.engine import make_engine
 from shared.db.unit import Work
 from shared.messaging.memory import MemoryBroker
+from shared.network.service_client import ServiceClient
+from tests.support.responses import fill
 
 MORNING = datetime(2026, 3, 4, 8, tzinfo=LONDON)
 
@@ -49,7 +53,7 @@ class Rig:
             name: httpx2.AsyncClient(transport=httpx2.ASGITransport(self._create_app(name)), base_url=f"http://{name}")
             for name in STEPS
         }
-        return NoticeDesk(self.work, self.config, Reads(clients), read_own_issues)
+        return NoticeDesk(self.work, self.config, ServiceClient(clients.__getitem__), read_own_issues)
 
     async def advance(self, **delay):
         """Move the clock, poll, and deliver all that is due."""
@@ -69,11 +73,11 @@ class Rig:
 
         @app.get("/v1/trusts/{vpd}/files")
         async def list_files(vpd: str):
-            return self.files.get(vpd, [])
+            return [fill(FileSummary, file) for file in self.files.get(vpd, [])]
 
         @app.get("/v1/trusts/{vpd}/completions/nights")
         async def list_sent(vpd: str, since: str):
-            return [day for day in self.sent.get(vpd, []) if day["day"] >= since]
+            return [fill(NightTotals, day) for day in self.sent.get(vpd, []) if day["day"] >= since]
 
         return app
 

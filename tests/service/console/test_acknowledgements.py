@@ -33,7 +33,7 @@ async def console(module_database, passwords):
 async def poll(console) -> list[tuple[str, int]]:
     """Let the console poll the services; return what it would notify of."""
     site = console.site
-    await NoticeDesk(site.work, site.config, site.reads, attention.matters).look()
+    await NoticeDesk(site.work, site.config, site.client, attention.matters).look()
     async with site.work.reading() as connection:
         return [(issue.matter.what, issue.matter.number) for issue in await store.found(connection)]
 

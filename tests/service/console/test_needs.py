@@ -23,7 +23,7 @@ async def test_what_all_services_say_is_one_list_the_worst_first(
         await console.letter()
         context: Any = console.site
         app = FastAPI()
-        app.include_router(make_needs_router(context, console.site.reads, attention.matters))
+        app.include_router(make_needs_router(context, console.site.client, attention.matters))
         async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://console") as client:
             said = (await client.get("/v1/trusts/991/needs")).json()
             stranger = await client.get("/v1/trusts/993/needs")

@@ -44,7 +44,7 @@ FINE: dict[str, Any] = {
     "ingest/files": [
         {
             "vpd": "991", "name": FILE, "received_at": "2026-03-04T06:10:00+00:00", "kind": "CSC",
-            "status": "complete", "code": "", "reason": "", "faults": [],
+            "status": "complete", "code": "", "reason": "", "faults": [], "warned_records": 0,
             "repeats": 0, "records": 3, "accounted": {"applied": 2, "dead_lettered": 1}, "reasons": {},
             "adds_up": True, "released": False, "answered": True, "sha256": "0" * 64,
         }

@@ -15,7 +15,7 @@ async def test_a_trust_sees_its_failing_recipient_but_no_address_of_the_hosting_
         async with web(module_database, passwords["console"], console=console) as pages:
             site = pages.site
             object.__setattr__(site, "config", site.config.model_copy(update={"trusts": (trust,)}))
-            desk = NoticeDesk(site.work, site.config, site.reads, None)
+            desk = NoticeDesk(site.work, site.config, site.client, None)
             await desk.test("991")
             await desk.test("*")
             await pages.sign_in("operator")

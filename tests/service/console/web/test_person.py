@@ -174,7 +174,7 @@ async def test_only_who_may_reveal_values_gets_near_it(site: Web) -> None:
 
 async def test_machines_get_the_same_file_for_a_reason_and_never_one_with_gaps(site: Web) -> None:
     app = FastAPI()
-    app.include_router(make_person_router(site.site.reader, site.site.work, site.site.reads))
+    app.include_router(make_person_router(site.site.reader, site.site.work, site.site.client))
     async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://x") as machine:
         said = {"who": "robot", "why": "request 13", "person_id": ID}
         answer = await machine.post("/v1/trusts/991/people/file", json=said)
