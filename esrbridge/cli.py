@@ -19,6 +19,7 @@ COMMANDS: Final = {
     "migrate": "running",
     "forget": "running",
     "asyncapi": "documents",
+    "openapi": "documents",
     "file-formats": "documents",
     "events": "documents",
     "codes": "documents",

@@ -15,6 +15,14 @@ def asyncapi() -> None:
     out(document())
 
 
+def openapi(service: Annotated[str, typer.Argument(help="The service, for example ingest.")]) -> None:
+    """Print the OpenAPI document of a service's HTTP routes. Needs no database or settings."""
+    from esrbridge.documents.openapi import build_openapi
+
+    with failing():
+        out(build_openapi(service))
+
+
 def file_formats() -> None:
     """Print the description of all ESR files, made from the profiles, as Markdown."""
     from esrbridge.documents.file_formats import as_document

@@ -6,7 +6,7 @@ from services.competency import queue, store, views
 from services.competency.comparison import store as comparisons
 from services.competency.mappings import versions
 from services.competency.mappings.desk import MappingDesk
-from shared.config.mappings import from_json
+from shared.config.mappings import MappingSet, from_json
 from shared.contracts import competency, mappings
 from shared.contracts.base import Counts, Reason
 from shared.db.engine import Reader
@@ -55,7 +55,7 @@ def _add_mappings(router: APIRouter, reader: Reader, desk: MappingDesk) -> None:
         """Show the active mappings, the scheduled version and the draft."""
         return await desk.show(vpd)
 
-    @handle(router, mappings.GET_VERSION)
+    @handle(router, mappings.GET_VERSION, responses={200: {"model": MappingSet}})
     async def get_version(vpd: Vpd, number: int) -> Json:
         """Show the content of a version, as described in docs/mapping.md."""
         return await desk.version(vpd, number)

@@ -1,0 +1,36 @@
+"""Builds a service's OpenAPI document without settings, a database or a broker."""
+
+from importlib import import_module
+from pathlib import Path
+
+from fastapi import FastAPI
+
+from shared.clock import SystemClock
+from shared.config import BridgeConfig
+from shared.db.engine import Reader, make_engine
+from shared.db.releases import SERVICES
+from shared.db.unit import Work
+from shared.errors import ConfigurationError
+from shared.json_types import Json
+from shared.messaging.memory import MemoryBroker
+from shared.service.component import Context
+from shared.service.loops import Loops
+from shared.service.web import make_face
+from shared.settings.follower import Fixed
+
+
+def build_openapi(service: str) -> Json:
+    """Return the document that the running service serves. Raises ConfigurationError for an unknown service."""
+    return build_offline_app(service).openapi()
+
+
+def build_offline_app(service: str) -> FastAPI:
+    """Return a service's application for inspection. Nothing is started, so the engine never connects."""
+    if service not in SERVICES:
+        raise ConfigurationError(f'Unknown service "{service}". Choose one of: {", ".join(sorted(SERVICES))}.')
+    engine, broker, clock = make_engine("postgresql://unused", name=service), MemoryBroker(), SystemClock()
+    config = BridgeConfig.model_validate({"trusts": [{"vpd": "999"}]})
+    work, reader = Work(service, engine, broker, clock), Reader(engine, service)
+    context = Context(config, work, broker, clock, reader, files=Path("files"), archive=Path("archive"), embedded=False)
+    component = import_module(f"services.{service}.main").build(context)
+    return make_face(context, component, Loops(component, 1.0), Fixed(config), token="")
