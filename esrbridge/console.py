@@ -11,10 +11,8 @@ from datetime import datetime
 from pathlib import Path
 from typing import Annotated, Any, Final
 
-import httpx2
 import typer
 import uvicorn
-from fastapi import FastAPI
 from rich.console import Console
 from starlette.types import ASGIApp
 
@@ -23,15 +21,13 @@ from esrbridge.embedded import Bridge
 from esrbridge.once import CONFIG, clock_at, with_bridge
 from services.console.notices.desk import NoticeDesk
 from services.console.web.access.demo import ACCOUNTS, DemoAccounts
-from services.console.web.reads import SECONDS, Reads
+from services.console.web.reads import Reads
 from services.console.web.wiring import demo_pages
 from shared.clock import Clock
 from shared.config import load_config
 from shared.config.reading import read_settings
 from shared.errors import ConfigurationError
-from shared.network.http_client import create_internal_client
-from shared.nights.api import make_nights_router
-from shared.service.attention import make_attention_router
+from shared.service.in_process import connect_in_process
 from shared.settings.parts import parts_of
 from shared.settings.watching import Marks, marks_of
 
@@ -40,25 +36,18 @@ AFTER_THE_DEMO: Final = "2026-03-04 06:45"
 """Just after the demonstration's last night: what the pages call tonight."""
 
 
-def reads_within(bridge: Bridge, clock: Clock) -> Reads:
+def reads_within(bridge: Bridge) -> Reads:
     """Return a way to ask the services of this process by their own routes."""
-    clients = {}
-    for name, component in bridge.components.items():
-        app = FastAPI()
-        app.include_router(component.router)
-        app.include_router(make_attention_router(component, lambda: bridge.config.trusts))
-        if component.nights is not None:
-            app.include_router(make_nights_router(component.nights, bridge.readers[name], clock))
-        clients[name] = create_internal_client(
-            timeout=SECONDS, transport=httpx2.ASGITransport(app), base_url=f"http://{name}"
-        )
-    return Reads(clients)
+    trusts = bridge.config.trusts
+    return Reads(
+        {name: connect_in_process(part, bridge.readers[name], trusts) for name, part in bridge.components.items()}
+    )
 
 
 def pages_within(bridge: Bridge, clock: Clock, accounts: DemoAccounts) -> ASGIApp:
     """Return the console's pages over an embedded bridge."""
     console = bridge.components["console"]
-    reads = reads_within(bridge, clock)
+    reads = reads_within(bridge)
     return demo_pages(bridge.config, console.work, bridge.readers["console"], clock, reads, accounts)
 
 
@@ -115,7 +104,7 @@ async def _follow(config: Path, seen: Marks, server: uvicorn.Server, screen: Con
 async def _keep_working(bridge: Bridge, clock: Clock) -> None:
     """Let what people do on the pages go its way: a replayed record is applied within seconds."""
     console = bridge.components["console"]
-    notices = NoticeDesk(console.work, bridge.config, reads_within(bridge, clock).client, console.attention)
+    notices = NoticeDesk(console.work, bridge.config, reads_within(bridge).client, console.attention)
     while True:
         await bridge.until_idle(at_once=False)
         await notices.run()

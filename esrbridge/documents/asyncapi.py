@@ -6,8 +6,9 @@ from typing import Any, Final
 import msgspec
 
 from shared import events
+from shared.audit import AuditEntry
 from shared.bundles.bundle import Bundle
-from shared.messaging.topology import BUNDLES, DEAD, EVENTS, LMS, OUTCOMES, RECORDS, Topology
+from shared.messaging.topology import AUDIT, BUNDLES, DEAD, EVENTS, LMS, OUTCOMES, RECORDS, Topology
 from shared.outcomes import Outcomes
 
 _MEANINGS: Final = {
@@ -16,6 +17,7 @@ _MEANINGS: Final = {
     EVENTS: "Domain events; routing key <service>.<Event>.",
     OUTCOMES: "What became of lines, told by the service that owns them.",
     BUNDLES: "Records of a full file that follows another, many to a message; routing key <service>.bundles.",
+    AUDIT: "Entries for the audit trail; routing key <service>.audit.",
     DEAD: "Messages that were given up, each with code and reason; routing key <queue>.dead.",
 }
 
@@ -23,7 +25,7 @@ _MEANINGS: Final = {
 def asyncapi() -> dict[str, Any]:
     """Return the document. ``docs/asyncapi.json`` holds it; a test keeps that file equal to this."""
     topology = Topology()
-    kinds: list[type[msgspec.Struct]] = [*events.TYPES.values(), Outcomes, Bundle]
+    kinds: list[type[msgspec.Struct]] = [*events.TYPES.values(), Outcomes, Bundle, AuditEntry]
     _, described = msgspec.json.schema_components(kinds, ref_template="#/components/schemas/{name}")
     schemas = msgspec.json.decode(msgspec.json.encode(described))  # as JSON has it: no tuples
     messages = {name: _event(name, kind) for name, kind in sorted(events.TYPES.items())}
@@ -45,6 +47,12 @@ def asyncapi() -> dict[str, Any]:
         "contentType": "application/json",
         "headers": _headers(),
         "payload": {"$ref": "#/components/schemas/Bundle"},
+    }
+    messages["audit"] = {
+        "title": "An audit entry",
+        "contentType": "application/json",
+        "headers": _headers(),
+        "payload": {"$ref": "#/components/schemas/AuditEntry"},
     }
     return {
         "asyncapi": "3.0.0",
@@ -81,7 +89,7 @@ def _exchange(topology: Topology, name: str, messages: dict[str, Any]) -> dict[s
     if name == EVENTS:
         carried = [key for key in messages if key in events.TYPES]
     else:
-        carried = [{OUTCOMES: "outcomes", BUNDLES: "bundle"}.get(name, "record")]
+        carried = [{OUTCOMES: "outcomes", BUNDLES: "bundle", AUDIT: "audit"}.get(name, "record")]
     return {
         "address": name,
         "description": _MEANINGS[name],

@@ -11,6 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import ACTIONS
 from shared.service.credentials import describe_credential, get_credential
+from shared.service.request_context import get_display_name
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,6 +33,7 @@ async def write(connection: AsyncConnection, vpd: str, moment: datetime, deeds: 
         about = {
             "letter": [letter for letter, _ in deeds],
             "who": [deed.who for _, deed in deeds],
+            "display_name": [get_display_name(deed.who) for _, deed in deeds],
             "action": [deed.action for _, deed in deeds],
             "why": [deed.why for _, deed in deeds],
             "columns": [_json(deed.columns) for _, deed in deeds],
@@ -75,10 +77,12 @@ def _json(said: object) -> str:
 
 
 _WRITE: Final = text(
-    "INSERT INTO console.actions (vpd, at, credential, letter, who, action, why, columns, operation, before, after) "
+    "INSERT INTO console.actions (vpd, at, credential, letter, who, action, why, columns, operation, before, after, "
+    "display_name) "
     "SELECT :vpd, :at, :credential, t.letter, t.who, t.action, t.why, CAST(t.columns AS jsonb), t.operation, "
-    "CAST(t.before AS jsonb), CAST(t.after AS jsonb) FROM unnest(CAST(:letter AS text[]), CAST(:who AS text[]), "
+    "CAST(t.before AS jsonb), CAST(t.after AS jsonb), t.display_name "
+    "FROM unnest(CAST(:letter AS text[]), CAST(:who AS text[]), "
     "CAST(:action AS text[]), CAST(:why AS text[]), CAST(:columns AS text[]), CAST(:operation AS bigint[]), "
-    "CAST(:before AS text[]), CAST(:after AS text[])) WITH ORDINALITY "
-    "AS t(letter, who, action, why, columns, operation, before, after, place) ORDER BY t.place"
+    "CAST(:before AS text[]), CAST(:after AS text[]), CAST(:display_name AS text[])) WITH ORDINALITY "
+    "AS t(letter, who, action, why, columns, operation, before, after, display_name, place) ORDER BY t.place"
 )

@@ -7,6 +7,7 @@ from fastapi import APIRouter
 
 from services.console import attention, handlers
 from services.console.api import make_router
+from services.console.audit_store import AuditStore
 from services.console.dead_letters.age import Watch
 from services.console.dead_letters.checking import Schemas
 from services.console.handlers import ConsoleHandlers
@@ -24,6 +25,7 @@ from services.console.runs.api import make_runs_router
 from services.console.runs.planning import Planner
 from services.console.runs.running import Runner
 from services.console.web.wiring import guard_of, pages_of
+from shared.audit import AUDIT_QUEUE
 from shared.messaging.consumer import Consumer
 from shared.messaging.topology import QUEUES
 from shared.network.service_client import ServiceClient
@@ -39,6 +41,7 @@ def build(context: Context) -> Component:
     client = create_peer_client(context)
     matters = attention.matters_with(context.faults, partial(attention.list_unserved_matters, context))
     notices = NoticeDesk(context.work, context.config, client, matters)
+    audit = AuditStore(context.work)
     console = ConsoleHandlers(context.work, schemas)
     planner = Planner(context.work, schemas, limits)
     runner = Runner(context.work, planner)
@@ -53,7 +56,11 @@ def build(context: Context) -> Component:
     return Component(
         name=NAME,
         work=context.work,
-        consumers=(*letters, closing),
+        consumers=(
+            *letters,
+            closing,
+            Consumer(context.broker, AUDIT_QUEUE, audit.handle_messages, context.work.give_up),
+        ),
         jobs=(
             Job("replays", runner.run, prompt=True),
             Job(lost.JOB, lost.Lost(context.work, context.broker, vpds).run, seldom=True),
@@ -67,6 +74,7 @@ def build(context: Context) -> Component:
         figures=acknowledgements.read_metrics,
         leave=notices.close,
         build_router=lambda: _routes(context, schemas, planner, watch, client, notices, matters),
+        record_audit=audit.record,
         guard=guard_of(context),
         pages=pages_of(context),
     )
@@ -97,7 +105,7 @@ def _routes(
     router.include_router(make_router(context.reader, context.work, schemas, watch))
     router.include_router(make_runs_router(context.reader, planner))
     router.include_router(make_person_router(context.reader, context.work, client))
-    router.include_router(make_retelling_router(client, context.work))
+    router.include_router(make_retelling_router(client))
     router.include_router(make_notices_router(notices))
     router.include_router(make_needs_router(context, client, matters))
     return router

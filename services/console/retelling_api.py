@@ -1,23 +1,19 @@
 """API of ``console``: having every service tell again what it knows of a trust."""
 
 from collections.abc import Awaitable, Callable
-from datetime import UTC, datetime
 
 from fastapi import APIRouter, Depends, HTTPException
-from sqlalchemy import insert
 
 from services.console.api import storable
 from services.console.peers import SERVICES
-from services.console.schema import DEEDS
 from shared.contracts import common
 from shared.contracts import console as contract
 from shared.contracts.base import Reason
-from shared.db.unit import Work
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.service.routing import Vpd, handle
 
 
-def make_retelling_router(client: ServiceClient, work: Work) -> APIRouter:
+def make_retelling_router(client: ServiceClient) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["telling again"], dependencies=[Depends(storable)])
 
@@ -34,9 +30,6 @@ def make_retelling_router(client: ServiceClient, work: Work) -> APIRouter:
         done twice in ESR or the LMS. 503 when a service does not answer; the others have begun then, and asking again
         does no harm.
         """
-        async with work.engine.begin() as connection:
-            deed = {"vpd": vpd, "at": datetime.now(UTC), "who": said.who, "deed": "tell again", "why": said.why}
-            await connection.execute(insert(DEEDS).values(deed | {"subject": "", "column": ""}))
         start = common.START_RESYNC.at(vpd)
         return await _call_all_services(vpd, lambda service: client.call(start.on(service), who=said.who, why=said.why))
 

@@ -136,6 +136,7 @@ ACTIONS: Final = Table(
     Column("operation", BigInteger, nullable=False, server_default="0", comment="0 for an action on its own"),
     Column("before", JSONB, nullable=False, server_default="{}"),
     Column("after", JSONB, nullable=False, server_default="{}"),
+    Column("display_name", Text, nullable=False, server_default=""),
     Index("actions_by_letter", "vpd", "letter", "id"),
     Index("actions_by_time", "vpd", "at", "id"),
     Index("actions_by_who", "vpd", "who", "at", "id"),

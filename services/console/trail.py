@@ -1,4 +1,4 @@
-"""The trail of who did what at a trust: deeds on dead letters and plans, and deeds on pages, as one list.
+"""A trust's audit trail as one list: actions on dead letters and plans, and all other actions and views.
 
 Both tables are added to only; the database refuses anything else. No values of records stand in either.
 """
@@ -8,11 +8,12 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final, Literal
 
-from sqlalchemy import Select, Text, cast, func, literal, select, tuple_, union_all
+from sqlalchemy import Select, Text, cast, exists, func, literal, or_, select, tuple_, union_all
 from sqlalchemy.dialects.postgresql import JSONB
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import ACTIONS, DEEDS
+from shared.audit import parse_outcome
 from shared.db.engine import Reader
 from shared.service.credentials import describe_credential
 
@@ -66,13 +67,16 @@ async def read(
 
     Keys: ``at``, ``source``, ``number``, ``who``, ``deed``, ``about`` (a letter or whatever else it was done to),
     ``plan`` (0: none), ``columns`` (names, never values), ``why``, ``before``, ``after``, ``credential``,
-    ``self_declared``.
+    ``self_declared``, ``display_name``, ``outcome``.
     """
     halves = [_half(source, vpd, asked, before, limit) for source in _HALVES if asked.source in (None, source)]
     found = union_all(*(half.subquery().select() for half in halves)).subquery()
     order = (found.c.at.desc(), found.c.source.desc(), found.c.number.desc())
     rows = await connection.execute(select(found).order_by(*order).limit(limit))
-    return [dict(row) | describe_credential(row["credential"]) for row in rows.mappings()]
+    return [
+        dict(row) | describe_credential(row["credential"]) | {"outcome": parse_outcome(row["deed"])}
+        for row in rows.mappings()
+    ]
 
 
 async def everything(reader: Reader, vpd: str, asked: Asked) -> AsyncIterator[Sequence[dict[str, Any]]]:
@@ -94,6 +98,12 @@ def place_of(row: dict[str, Any]) -> Place:
 
 _NOTHING: Final = cast(literal("{}"), JSONB)
 
+_OWN: Final = DEEDS.alias("own")
+_HAS_CONSOLE_ENTRY: Final = exists().where(
+    _OWN.c.vpd == DEEDS.c.vpd, _OWN.c.request_id == DEEDS.c.request_id, _OWN.c.request_id != "", _OWN.c.service == ""
+)
+"""The console recorded the request that caused a service's entry. Its entry is shown, because it verified the name."""
+
 _HALVES: Final[dict[Source, tuple[Any, Any]]] = {
     "letters": (
         ACTIONS,
@@ -102,6 +112,7 @@ _HALVES: Final[dict[Source, tuple[Any, Any]]] = {
             cast(literal("letters"), Text).label("source"),
             ACTIONS.c.id.label("number"),
             ACTIONS.c.who,
+            ACTIONS.c.display_name,
             ACTIONS.c.credential,
             ACTIONS.c.action.label("deed"),
             ACTIONS.c.letter.label("about"),
@@ -119,6 +130,7 @@ _HALVES: Final[dict[Source, tuple[Any, Any]]] = {
             cast(literal("pages"), Text).label("source"),
             DEEDS.c.id.label("number"),
             DEEDS.c.who,
+            DEEDS.c.display_name,
             DEEDS.c.credential,
             DEEDS.c.deed,
             DEEDS.c.subject.label("about"),
@@ -136,7 +148,11 @@ def _half(source: Source, vpd: str, asked: Asked, before: Place | None, limit: i
     table, columns = _HALVES[source]
     deed, about = (table.c.action, table.c.letter) if source == "letters" else (table.c.deed, table.c.subject)
     found = select(*columns).where(table.c.vpd == vpd)
-    for column, wanted in ((table.c.who, asked.who), (deed, asked.deed), (about, asked.about)):
+    if source == "pages":
+        found = found.where(or_(DEEDS.c.service == "", ~_HAS_CONSOLE_ENTRY))
+    if asked.who:
+        found = found.where(or_(table.c.who == asked.who, table.c.display_name == asked.who))
+    for column, wanted in ((deed, asked.deed), (about, asked.about)):
         if wanted:
             found = found.where(column == wanted)
     if asked.since:

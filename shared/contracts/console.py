@@ -113,7 +113,7 @@ EXPORT_PERSON: Final = Operation(
     f"{TRUST}/people/file",
     ExportRequest,
     SubjectAccessExport,
-    Audit("downloaded a person's file (json)", people=("person_id",)),
+    Audit("downloaded a person's file (json)", people=("person_id",), stored_by_handler=True),
 )
 GET_FULL_RESYNC: Final = Operation("console", "GET", f"{TRUST}/retelling", NoParameters, ResyncStatus, slow=True)
 START_FULL_RESYNC: Final = Operation("console", "POST", f"{TRUST}/retelling", Reason, ResyncStatus, Audit("tell again"))

@@ -231,10 +231,18 @@ LIST_LETTERS: Final = Operation("console", "GET", _PATH, LetterQuery, list[Lette
 LIST_GROUPS: Final = Operation("console", "GET", f"{_PATH}/groups", GroupQuery, list[LetterGroup])
 GET_ALARM: Final = Operation("console", "GET", f"{_PATH}/alarm", NoParameters, AgeAlarm)
 LIST_ACTIONS: Final = Operation("console", "GET", f"{_PATH}/audit", ActionQuery, list[LetterAction])
-ASSIGN_LETTERS: Final = Operation("console", "POST", f"{_PATH}/assign", AssignRequest, LetterCount, _audit("assign"))
-HOLD_LETTERS: Final = Operation("console", "POST", f"{_PATH}/hold", HoldRequest, LetterCount, _audit("hold"))
-ADD_NOTE: Final = Operation("console", "POST", f"{_PATH}/note", LetterSelection, LetterCount, _audit("note"))
-LINK_TICKET: Final = Operation("console", "POST", f"{_PATH}/link", LinkRequest, LetterCount, _audit("link"))
+ASSIGN_LETTERS: Final = Operation(
+    "console", "POST", f"{_PATH}/assign", AssignRequest, LetterCount, Audit("assign", stored_by_handler=True)
+)
+HOLD_LETTERS: Final = Operation(
+    "console", "POST", f"{_PATH}/hold", HoldRequest, LetterCount, Audit("hold", stored_by_handler=True)
+)
+ADD_NOTE: Final = Operation(
+    "console", "POST", f"{_PATH}/note", LetterSelection, LetterCount, Audit("note", stored_by_handler=True)
+)
+LINK_TICKET: Final = Operation(
+    "console", "POST", f"{_PATH}/link", LinkRequest, LetterCount, Audit("link", stored_by_handler=True)
+)
 GET_LETTER: Final = Operation("console", "GET", _LETTER, NoParameters, LetterDetail)
 LIST_EDITS: Final = Operation("console", "GET", f"{_LETTER}/edits", NoParameters, list[LetterEdit])
 REPLAY_LETTER: Final = Operation("console", "POST", f"{_LETTER}/replay", Reason, LetterResult, _audit("replay"), 202)

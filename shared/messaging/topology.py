@@ -14,8 +14,9 @@ EVENTS: Final = "bridge.events"
 OUTCOMES: Final = "bridge.outcomes"
 DEAD: Final = "bridge.dead"
 BUNDLES: Final = "esr.bundles"
+AUDIT: Final = "bridge.audit"
 
-EXCHANGES: Final = (RECORDS, LMS, EVENTS, OUTCOMES, DEAD, BUNDLES)
+EXCHANGES: Final = (RECORDS, LMS, EVENTS, OUTCOMES, DEAD, BUNDLES, AUDIT)
 
 DIRECT: Final = frozenset((RECORDS, LMS))
 """Exchanges that compare whole routing keys. Every record of every file goes through these, and walking patterns costs
@@ -119,6 +120,7 @@ QUEUES: Final = (
     Queue("outbound.events", _bind(EVENTS, "people.*", "competency.*", "confirmations.*", "ingest.FileCompleted")),
     Queue("ingest.outcomes", _bind(OUTCOMES, "#")),
     Queue("console.outcomes", _bind(OUTCOMES, "#")),
+    Queue("console.audit", _bind(AUDIT, "#")),
 )
 
 

@@ -13,6 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from starlette.types import ASGIApp
 
 from shared.attention.matters import Matter
+from shared.audit import AuditEntry
 from shared.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
 from shared.db.engine import Reader
@@ -107,6 +108,8 @@ class Component:
     """Lets go of what its jobs still hold between two runs, once they are not run any more."""
     guard: Callable[..., Any] | None = None
     """A FastAPI dependency that decides who may use the router, in place of the check of the one token."""
+    record_audit: Callable[[AuditEntry], Awaitable[None]] | None = None
+    """Stores an audit entry, in the service that owns the trail. The others send theirs through the outbox."""
     sender_routes: frozenset[tuple[str, str]] = frozenset()
     """Method and path of the routes that a trust's sender token opens, and that the public port serves."""
     pages: ASGIApp | None = None

@@ -8,6 +8,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Final
+from urllib.parse import quote
+
+from shared.service.request_context import REQUEST_HEADER, get_request
 
 SIGN_IN: Final = "sign-in"
 SHARED_TOKEN: Final = "shared-token"  # noqa: S105 - a label
@@ -40,9 +43,14 @@ def get_credential() -> str:
 
 
 def get_relay_headers() -> dict[str, str]:
-    """Return the headers with which the console passes on an action whose actor it has verified."""
-    credential = get_credential()
-    return {RELAY_HEADER: "console"} if credential and credential not in _SELF_DECLARED else {}
+    """Return the headers that pass the request in progress on to another service."""
+    credential, request = get_credential(), get_request()
+    headers = {
+        RELAY_HEADER: "console" if credential and credential not in _SELF_DECLARED else "",
+        REQUEST_HEADER: request.id,
+        WHO_HEADER: quote(request.who),
+    }
+    return {name: value for name, value in headers.items() if value}
 
 
 def describe_credential(credential: str) -> dict[str, str | bool]:

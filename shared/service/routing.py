@@ -9,6 +9,7 @@ from fastapi import APIRouter, HTTPException, Path, Query, Response
 
 from shared.contracts.operation import AnyOperation
 from shared.errors import DecisionError
+from shared.service.auditing import audit_call
 
 Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
 
@@ -28,15 +29,17 @@ def handle(
     The handler takes the path parameters and the operation's request model, and returns the response model or JSON
     that fits it. A DecisionError becomes 409; without ``refusal_code`` its detail does not start with the code.
     With ``raw_body`` the handler reads the body itself, and the request model is the query.
+    The call is audited as the operation declares.
     """
 
     def bind(handler: Handler) -> Handler:
         @wraps(handler)
         async def endpoint(**arguments: object) -> object:
-            try:
-                result = await handler(**arguments)
-            except DecisionError as error:
-                raise HTTPException(409, str(error) if refusal_code else error.sentence) from error
+            async with audit_call(operation.audit, arguments):
+                try:
+                    result = await handler(**arguments)
+                except DecisionError as error:
+                    raise HTTPException(409, str(error) if refusal_code else error.sentence) from error
             return result if isinstance(result, Response) else validate_response(operation, result)
 
         signature = inspect.signature(handler)

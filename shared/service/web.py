@@ -16,6 +16,7 @@ from shared.errors import ConfigurationError
 from shared.nights.api import make_nights_router
 from shared.retelling.api import make_retelling_router
 from shared.service.attention import make_attention_router
+from shared.service.auditing import create_audit_dependency
 from shared.service.authentication import create_token_guard
 from shared.service.component import Component, Context
 from shared.service.loops import Loops
@@ -53,8 +54,8 @@ def make_face(context: Context, component: Component, loops: Loops, follower: Fo
 
 
 def create_api_router(component: Component, reader: Reader, trusts: Callable[[], Sequence[TrustConfig]]) -> APIRouter:
-    """Return a service's own routes and the common ones, without authentication."""
-    router = APIRouter()
+    """Return a service's own routes and the common ones, audited but without authentication."""
+    router = APIRouter(dependencies=[Depends(create_audit_dependency(component))])
     router.include_router(component.router)
     if component.guard is None:
         router.include_router(make_attention_router(component, trusts))

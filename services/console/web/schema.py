@@ -2,8 +2,10 @@
 
 from sqlalchemy import BigInteger, Column, DateTime, Identity, Index, Integer, MetaData, Table, Text
 from sqlalchemy.dialects.postgresql import JSONB
+from sqlalchemy.engine.default import DefaultExecutionContext
 
 from shared.db import tables
+from shared.service.request_context import get_display_name, get_request
 
 
 def sessions(metadata: MetaData) -> Table:
@@ -66,5 +68,16 @@ def deeds(metadata: MetaData) -> Table:
         Column("subject", Text, nullable=False),
         Column("column", Text, nullable=False, comment="name of the column revealed, never its value"),
         Column("why", Text, nullable=False),
+        Column("display_name", Text, nullable=False, server_default="", default=_find_display_name),
+        # The service that sent the entry; empty for the console's own.
+        Column("service", Text, nullable=False, server_default=""),
+        Column("request_id", Text, nullable=False, server_default="", default=lambda: get_request().id),
+        Column("entry_id", Text),
         Index("deeds_by_time", "vpd", "at", "id"),
+        Index("deeds_by_entry", "vpd", "entry_id", unique=True),
+        Index("deeds_by_request", "vpd", "request_id"),
     )
+
+
+def _find_display_name(context: DefaultExecutionContext) -> str:
+    return get_display_name((context.current_parameters or {}).get("who", ""))

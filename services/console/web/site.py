@@ -27,6 +27,7 @@ from shared.db.unit import Work
 from shared.network.service_client import ServiceClient
 from shared.saved.text import NotTextError
 from shared.service.credentials import SIGN_IN, use_credential
+from shared.service.request_context import use_request
 
 LONGEST_FORM: Final = 64 * 1024
 MOST_FIELDS: Final = 1000
@@ -203,7 +204,8 @@ def endpoint(site: Site, method: str, path: str, page: Page) -> Callable[[Reques
             if method == "POST":
                 visit.form, visit.files = await _form(request)
                 _check_form(visit)
-            with use_credential(SIGN_IN):
+            who, display_name = (session.caller.who, session.caller.name) if session else ("", "")
+            with use_credential(SIGN_IN), use_request(who, display_name):
                 return await page(visit)
         except PageError as error:
             return error_page(visit, error.status, error.sentence)

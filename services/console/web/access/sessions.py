@@ -17,6 +17,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from services.console.schema import ATTEMPTS, DEEDS, SESSIONS, SIGN_INS
 from services.console.web.access.rights import Caller
 from shared.config.console import SessionLimits
+from shared.service.request_context import use_request
 
 NO_TRUST: Final = ""
 SIGN_IN_TIME: Final = timedelta(minutes=10)
@@ -82,7 +83,8 @@ class Sessions:
                     seen_at=now,
                 )
             )
-        await self.write_down(NO_TRUST, caller.who, "signed in")
+        with use_request(caller.who, caller.name):
+            await self.write_down(NO_TRUST, caller.who, "signed in")
         return cookie
 
     async def find(self, cookie: str, *, by_hand: bool) -> Session | None:

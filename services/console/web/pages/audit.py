@@ -29,6 +29,8 @@ COLUMNS: Final = (
     "after",
     "credential",
     "self_declared",
+    "display_name",
+    "outcome",
 )
 
 
@@ -125,4 +127,6 @@ def _row(row: dict[str, Any]) -> list[Any]:
         json.dumps(row["after"]) if row["after"] else "",
         row["credential"],
         "" if not row["credential"] else "yes" if row["self_declared"] else "no",
+        row["display_name"],
+        row["outcome"],
     ]

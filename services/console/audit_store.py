@@ -1,0 +1,54 @@
+"""Stores the audit entries of API calls: the console's own, and those that other services send."""
+
+from collections.abc import Sequence
+
+import msgspec
+from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.console import store
+from services.console.identity import staff_hash
+from services.console.schema import DEEDS
+from shared.audit import AuditEntry, append_outcome
+from shared.db.unit import Work
+from shared.messaging.message import Message
+
+
+class AuditStore:
+    """Adds entries to ``console.deeds``."""
+
+    def __init__(self, work: Work) -> None:
+        self._work = work
+
+    async def record(self, entry: AuditEntry) -> None:
+        """Store an entry of the console's own API."""
+        async with self._work.engine.begin() as connection:
+            await _insert_entry(connection, entry, service="")
+
+    async def handle_messages(self, messages: Sequence[Message]) -> None:
+        """Store the entries of other services. One that is delivered again is ignored."""
+        async with self._work.engine.begin() as connection:
+            for message in messages:
+                entry = msgspec.json.decode(message.body, type=AuditEntry)
+                await _insert_entry(connection, entry, entry.service)
+
+
+async def _insert_entry(connection: AsyncConnection, entry: AuditEntry, service: str) -> None:
+    subject = entry.subject
+    if entry.person_ids:
+        key = await store.staff_key(connection, entry.vpd)
+        subject = " ".join(staff_hash(key, entry.vpd, person_id) for person_id in entry.person_ids)
+    row = insert(DEEDS).values(
+        vpd=entry.vpd,
+        at=entry.at,
+        who=entry.who,
+        credential=entry.credential,
+        deed=append_outcome(entry.action, entry.outcome),
+        subject=subject,
+        column="",
+        why=entry.why,
+        service=service,
+        request_id=entry.request_id,
+        entry_id=entry.id,
+    )
+    await connection.execute(row.on_conflict_do_nothing())

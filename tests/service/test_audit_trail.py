@@ -1,0 +1,135 @@
+"""Actions and views of personal data appear once on the Audit page, whichever way they were requested."""
+
+import csv
+import importlib
+import io
+import pkgutil
+import re
+from contextlib import asynccontextmanager
+from string import Formatter
+
+import httpx2
+import pytest
+
+import shared.contracts
+from esrbridge.console import pages_within
+from esrbridge.embedded import open_bridge
+from esrbridge.local_client import create_local_client
+from services.console import store
+from services.console.identity import staff_hash
+from services.console.web.access.demo import DemoAccounts
+from services.console.web.access.rights import Caller
+from services.console.web.access.sessions import Sessions
+from shared.clock import FixedClock
+from shared.config import BridgeConfig
+from shared.contracts import accounts, common, console, ingest, people
+from shared.contracts.operation import Operation
+from shared.network.service_client import ServiceError
+from shared.service.credentials import FOLDER, use_credential
+from shared.service.in_process import connect_in_process
+from tests.service.console.web.rig import NOON
+
+CONFIG = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]})
+REASON = {"who": "anna", "why": "ticket 7"}
+OPERATIONS = {
+    name: value
+    for module in pkgutil.iter_modules(shared.contracts.__path__)
+    for name, value in vars(importlib.import_module(f"shared.contracts.{module.name}")).items()
+    if isinstance(value, Operation)
+}
+UNAUDITED_POSTS = {"SEND_COMPLETIONS", "SEND_NON_STAFF"}
+"""Data from an LMS or a trust's list, not an operator's action. Ingest records each batch."""
+
+
+def test_every_action_and_reveal_declares_its_audit():
+    missing = {
+        name
+        for name, operation in OPERATIONS.items()
+        if operation.audit is None and (operation.method != "GET" or "reveal" in operation.request.model_fields)
+    }
+    assert missing == UNAUDITED_POSTS
+
+
+@pytest.mark.parametrize("name", [name for name, operation in OPERATIONS.items() if operation.audit])
+def test_a_declaration_names_only_parameters_of_its_operation(name):
+    operation = OPERATIONS[name]
+    audit = operation.audit
+    in_templates = {field for _, field, _, _ in Formatter().parse(audit.action + audit.subject) if field}
+    known = {"service", *operation.request.model_fields, *re.findall(r"\{(\w+)", operation.path)}
+    assert {*in_templates, *audit.people, audit.only_if} - {""} <= known
+    assert "person_id" not in in_templates
+
+
+@asynccontextmanager
+async def open_browser(bridge):
+    roles = {"991": frozenset({"auditor", "operator", "learning manager"})}
+    sessions = Sessions(bridge.components["console"].work.engine, CONFIG.console.session)
+    cookies = {"esrbridge-session": await sessions.open(Caller("subject-1", "Bea Example", roles))}
+    transport = httpx2.ASGITransport(pages_within(bridge, bridge.clock, DemoAccounts(CONFIG)))
+    async with httpx2.AsyncClient(transport=transport, base_url="http://localhost", cookies=cookies) as browser:
+        yield browser
+
+
+async def download_trail(browser, *columns):
+    """Return the entries, oldest first, without the downloads of the trail itself."""
+    rows = csv.DictReader(io.StringIO((await browser.get("/trusts/991/audit/download")).text))
+    return [tuple(row[column] for column in columns) for row in rows if row["deed"] != "downloaded"][::-1]
+
+
+async def test_calls_to_services_appear_once_even_if_the_process_ends_first(tmp_path):
+    async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge:
+        client = create_local_client(bridge, who="zoë")
+        with use_credential(FOLDER):
+            await client.call(ingest.REQUEST_FULL_FILE.at("991"), **REASON)
+            await client.call(people.LIST_DUPLICATES.at("991"))
+            await client.call(people.LIST_DUPLICATES.at("991"), reveal=True)
+            await client.call(common.GET_PERSONAL_DATA.on("people").at("991", "1000001"))
+            with pytest.raises(ServiceError):
+                await client.call(common.RUN_STEP.on("people").at("991", "no-step", "2026-03-04"), **REASON)
+            await client.call(accounts.RETRY_LMS.at("991"), **REASON)
+            with pytest.raises(ServiceError):
+                await client.call(console.UNACKNOWLEDGE_ISSUE.at("991"), what="file-late", **REASON)
+    async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge, open_browser(bridge) as browser:
+        await bridge.until_idle()
+        async with bridge.readers["console"].trust("991") as connection:
+            person = staff_hash(await store.known_staff_key(connection, "991"), "991", "1000001")
+        assert await download_trail(browser, "who", "deed", "about", "why", "credential", "outcome") == [
+            ("anna", "files: request", "full file", "ticket 7", "folder", "done"),
+            ("zoë", "revealed duplicates", "open", "", "folder", "done"),
+            ("zoë", "revealed a person's file", person, "", "folder", "done"),
+            ("anna", "nights: run (refused)", "no-step 2026-03-04", "ticket 7", "folder", "refused"),
+            ("anna", "lms: try again", "lms", "ticket 7", "folder", "done"),
+            ("anna", "unacknowledge (refused)", "file-late", "ticket 7", "folder", "refused"),
+        ]
+
+
+async def test_a_page_action_appears_once_with_the_display_name(tmp_path):
+    async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge, open_browser(bridge) as browser:
+        csrf = re.search(r'name="csrf" value="([^"]+)"', (await browser.get("/trusts/991/audit")).text)[1]
+        await browser.post("/trusts/991/full-file", data={"csrf": csrf, "why": "ticket 8"})
+        await bridge.until_idle()
+        assert await download_trail(browser, "who", "display_name", "deed", "why", "credential") == [
+            ("subject-1", "Bea Example", "files: request", "ticket 8", "sign-in")
+        ]
+        page = await browser.get("/trusts/991/audit", params={"who": "Bea Example", "deed": "files: request"})
+        assert page.text.count("Bea Example<br>subject-1") == 1
+
+
+async def test_an_entry_that_is_delivered_twice_is_stored_once(tmp_path):
+    async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge, open_browser(bridge) as browser:
+        await create_local_client(bridge).call(ingest.REQUEST_FULL_FILE.at("991"), **REASON)
+        outbox = bridge.components["ingest"].work.outbox
+        await outbox.sweep(age=0)
+        await outbox.reopen()
+        await bridge.until_idle()
+        assert await download_trail(browser, "deed") == [("files: request",)]
+
+
+async def test_claiming_to_be_the_console_hides_nothing(tmp_path):
+    async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge, open_browser(bridge) as browser:
+        headers = {"Esrbridge-Via": "console", "Esrbridge-Request": "made-up", "Esrbridge-Who": "a%00b"}
+        service = connect_in_process(bridge.components["people"], bridge.readers["people"], CONFIG.trusts)
+        for _ in range(2):
+            await service.get("/v1/trusts/991/duplicates?reveal=true", headers=headers)
+        await bridge.until_idle()
+        assert await download_trail(browser, "who", "deed") == [("a\ufffdb", "revealed duplicates")] * 2
