@@ -100,7 +100,7 @@ class Item(ResponseModel):
     overdue: bool
     overdue_at: Timestamp | None
     code: str
-    warning: str
+    warning: bool
     esr_record_id: str
     revision: int
     settled_at: Timestamp | None
