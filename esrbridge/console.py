@@ -18,16 +18,15 @@ from starlette.types import ASGIApp
 
 from esrbridge.commands.options import failing
 from esrbridge.embedded import Bridge
+from esrbridge.local_client import create_local_client
 from esrbridge.once import CONFIG, clock_at, with_bridge
 from services.console.notices.desk import NoticeDesk
 from services.console.web.access.demo import ACCOUNTS, DemoAccounts
-from services.console.web.reads import Reads
 from services.console.web.wiring import demo_pages
 from shared.clock import Clock
 from shared.config import load_config
 from shared.config.reading import read_settings
 from shared.errors import ConfigurationError
-from shared.service.in_process import connect_in_process
 from shared.settings.parts import parts_of
 from shared.settings.watching import Marks, marks_of
 
@@ -36,19 +35,11 @@ AFTER_THE_DEMO: Final = "2026-03-04 06:45"
 """Just after the demonstration's last night: what the pages call tonight."""
 
 
-def reads_within(bridge: Bridge) -> Reads:
-    """Return a way to ask the services of this process by their own routes."""
-    trusts = bridge.config.trusts
-    return Reads(
-        {name: connect_in_process(part, bridge.readers[name], trusts) for name, part in bridge.components.items()}
-    )
-
-
 def pages_within(bridge: Bridge, clock: Clock, accounts: DemoAccounts) -> ASGIApp:
     """Return the console's pages over an embedded bridge."""
     console = bridge.components["console"]
-    reads = reads_within(bridge)
-    return demo_pages(bridge.config, console.work, bridge.readers["console"], clock, reads, accounts)
+    client = create_local_client(bridge)
+    return demo_pages(bridge.config, console.work, bridge.readers["console"], clock, client, accounts)
 
 
 async def serve_console(folder: Path, now: datetime | None, port: int, screen: Console) -> None:
@@ -104,7 +95,7 @@ async def _follow(config: Path, seen: Marks, server: uvicorn.Server, screen: Con
 async def _keep_working(bridge: Bridge, clock: Clock) -> None:
     """Let what people do on the pages go its way: a replayed record is applied within seconds."""
     console = bridge.components["console"]
-    notices = NoticeDesk(console.work, bridge.config, reads_within(bridge).client, console.attention)
+    notices = NoticeDesk(console.work, bridge.config, create_local_client(bridge), console.attention)
     while True:
         await bridge.until_idle(at_once=False)
         await notices.run()

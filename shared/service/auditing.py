@@ -1,5 +1,6 @@
 """Records each call of an operation that declares an ``Audit``."""
 
+from collections import defaultdict
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager
 from contextvars import ContextVar
@@ -59,7 +60,7 @@ async def audit_call(audit: Audit | None, arguments: Mapping[str, object]) -> As
     if audit is None or scope is None:
         yield
         return
-    values: dict[str, Any] = {"service": scope.service}
+    values: dict[str, Any] = {}
     for argument in arguments.values():
         if isinstance(argument, RequestModel):
             values |= argument.model_dump(mode="json")
@@ -70,16 +71,18 @@ async def audit_call(audit: Audit | None, arguments: Mapping[str, object]) -> As
     try:
         yield
     except Exception as error:
-        await scope.record(_create_entry(scope.service, audit, values, _classify_error(error)))
+        await scope.record(create_audit_entry(scope.service, audit, values, _classify_error(error)))
         raise
     if not audit.stored_by_handler:
-        await scope.record(_create_entry(scope.service, audit, values, "done"))
+        await scope.record(create_audit_entry(scope.service, audit, values, "done"))
 
 
-def _create_entry(service: str, audit: Audit, values: Mapping[str, Any], outcome: Outcome) -> AuditEntry:
-    texts = {name: "" if value is None else str(value) for name, value in values.items()}
+def create_audit_entry(service: str, audit: Audit, values: Mapping[str, Any], outcome: Outcome) -> AuditEntry:
+    """Return the entry for a call, given its path parameters and request fields."""
+    texts = {"service": service} | {name: "" if value is None else str(value) for name, value in values.items()}
+    texts = defaultdict(str, texts)  # a caller may leave out optional fields
     subject = audit.subject.format_map(texts)
-    person_ids = () if subject else tuple(_clean(texts[name]) for name in audit.people if texts[name])
+    person_ids = () if subject else tuple(_clean(texts[name]) for name in audit.people if texts.get(name))
     return AuditEntry(
         id=uuid4().hex,
         vpd=texts.get("vpd", ""),

@@ -6,8 +6,9 @@ import json
 
 import pytest
 
-from services.console.web.reads import Reads
 from shared.config import BridgeConfig
+from shared.contracts.ingest import REQUEST_FULL_FILE
+from shared.network.service_client import ServiceClient
 from shared.service.credentials import SHARED_TOKEN, SIGN_IN, use_credential
 from tests.service.console.web.rig import web
 from tests.service.harness import TOKEN, bearer, running
@@ -47,9 +48,7 @@ async def test_the_console_records_which_token_was_used(module_database, passwor
 async def test_a_service_records_whether_the_console_verified_the_name(serve, credential, recorded):
     async with serve("ingest") as ingest:
         with use_credential(credential):
-            await Reads({"ingest": ingest.client}).act(
-                "ingest", "991", "snapshot-requests", who="anna", said={"why": "x"}
-            )
+            await ServiceClient(lambda _: ingest.client).call(REQUEST_FULL_FILE.at("991"), who="anna", why="x")
         [request] = (await ingest.client.get("/v1/trusts/991/snapshot-requests")).json()
     assert (request["who"], request["credential"], request["self_declared"]) == ("anna", recorded, True)
 

@@ -1,9 +1,7 @@
 """Actions and views of personal data appear once on the Audit page, whichever way they were requested."""
 
 import csv
-import importlib
 import io
-import pkgutil
 import re
 from contextlib import asynccontextmanager
 from string import Formatter
@@ -11,7 +9,6 @@ from string import Formatter
 import httpx2
 import pytest
 
-import shared.contracts
 from esrbridge.console import pages_within
 from esrbridge.embedded import open_bridge
 from esrbridge.local_client import create_local_client
@@ -23,21 +20,15 @@ from services.console.web.access.sessions import Sessions
 from shared.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.contracts import accounts, common, console, ingest, people
-from shared.contracts.operation import Operation
 from shared.network.service_client import ServiceError
 from shared.service.credentials import FOLDER, use_credential
 from shared.service.in_process import connect_in_process
 from tests.service.console.web.rig import NOON
+from tests.support.responses import OPERATIONS
 
 CONFIG = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]})
 REASON = {"who": "anna", "why": "ticket 7"}
-OPERATIONS = {
-    name: value
-    for module in pkgutil.iter_modules(shared.contracts.__path__)
-    for name, value in vars(importlib.import_module(f"shared.contracts.{module.name}")).items()
-    if isinstance(value, Operation)
-}
-UNAUDITED_POSTS = {"SEND_COMPLETIONS", "SEND_NON_STAFF"}
+UNAUDITED_POSTS = {"ingest.SEND_COMPLETIONS", "ingest.SEND_NON_STAFF"}
 """Data from an LMS or a trust's list, not an operator's action. Ingest records each batch."""
 
 

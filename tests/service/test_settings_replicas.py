@@ -9,7 +9,7 @@ import yaml
 from sqlalchemy import text
 
 from esrbridge.local.processes import free_ports
-from services.console.web.reads import STEPS
+from services.console.peers import SERVICES as PEERS
 from shared.db.engine import make_engine
 from shared.db.forgetting import forget
 from shared.service import measuring
@@ -30,7 +30,7 @@ def replica(database, passwords, rabbitmq_url, tmp_path, monkeypatch):
     """Starts a service with a folder of its own, which holds a file for each trust."""
 
     [closed_port] = free_ports(1)
-    console = {"services": dict.fromkeys(STEPS, f"http://127.0.0.1:{closed_port}")}
+    console = {"services": dict.fromkeys(PEERS, f"http://127.0.0.1:{closed_port}")}
     monkeypatch.setattr(syncing, "MIN_LEASE_SECONDS", 600)
 
     @asynccontextmanager

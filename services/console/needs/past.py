@@ -3,17 +3,18 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta
-from typing import Any, Final, Literal
+from typing import Final, Literal
 
 from sqlalchemy import delete, func, select
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import NIGHT_ISSUES
-from services.console.web.reads import ReadError, Reads
 from shared.attention.matters import URGENT, Matter, What, merge_matters
 from shared.clock import LONDON
+from shared.contracts import ingest
 from shared.db.conditions import one_of
+from shared.network.service_client import ServiceClient, ServiceError
 
 SHOWN: Final = 14
 """Nights that pages show."""
@@ -23,7 +24,7 @@ RETENTION: Final = timedelta(days=60)
 NOON: Final = timedelta(hours=12)
 """Nights end at noon: what is seen later belongs to the next one."""
 
-FeedDays = Sequence[dict[str, Any]]
+FeedDays = Sequence[ingest.FeedDay]
 """The response of ``ingest``'s route ``feed-days``."""
 
 
@@ -64,11 +65,12 @@ async def note(connection: AsyncConnection, matters: Iterable[Matter], now: date
     await connection.execute(delete(NIGHT_ISSUES).where(NIGHT_ISSUES.c.day < night_of(now) - RETENTION))
 
 
-async def fetch_feed_days(reads: Reads, vpds: Sequence[str]) -> FeedDays | None:
+async def fetch_feed_days(client: ServiceClient, vpds: Sequence[str]) -> FeedDays | None:
     """Ask ``ingest`` about the files of the nights that are shown; None if it is unavailable."""
+    operation = ingest.LIST_FEED_DAYS.at(vpds[0]) if len(vpds) == 1 else ingest.LIST_ALL_FEED_DAYS
     try:
-        return await reads.feed_days(vpds[0] if len(vpds) == 1 else "", SHOWN)
-    except ReadError:
+        return await client.call(operation, days=SHOWN)
+    except ServiceError:
         return None
 
 
@@ -86,9 +88,9 @@ async def nights(
     for row in await connection.execute(query):
         grid[row.vpd, row.day].matters.append(Matter(row.vpd, What(row.what), row.number, row.code))
     for feed_day in feed_days or ():
-        if night := grid.get((feed_day["vpd"], date.fromisoformat(feed_day["day"]))):
-            night.applied = feed_day["applied"]
+        if night := grid.get((feed_day.vpd, feed_day.day)):
+            night.applied = feed_day.applied
             seen = {matter.what for matter in night.matters}
-            derived = {What(what): number for what, number in feed_day["issues"].items() if what not in seen}
-            night.matters += [Matter(feed_day["vpd"], what, number) for what, number in derived.items()]
+            derived = {What(what): number for what, number in feed_day.issues.items() if what not in seen}
+            night.matters += [Matter(feed_day.vpd, what, number) for what, number in derived.items()]
     return {vpd: [grid[vpd, day] for day in days] for vpd in vpds}

@@ -1,61 +1,97 @@
-"""What pages that read and act on other services have in common: how they ask and act, and how failures are told."""
+"""What pages share when they call other services: auditing, error pages and form fields."""
 
 from collections.abc import Callable, Mapping
-from typing import Any, Final
+from dataclasses import replace
+from typing import Any, Final, ParamSpec, TypeVar
 
 from services.console import store
+from services.console.audit_store import AuditStore
 from services.console.identity import staff_hash
-from services.console.web.reads import ReadError, RefusedError
 from services.console.web.site import PageError, Visit
+from shared.audit import Outcome
+from shared.contracts.operation import AnyOperation, Audit, Operation
+from shared.network.service_client import NotFoundError, RefusedError, ServiceError, ServiceUnavailableError
+from shared.service.auditing import create_audit_entry
+
+Fields = ParamSpec("Fields")
+Result = TypeVar("Result")
 
 LONGEST_WHY: Final = 1000
 SAY_WHY: Final = "Say why, so that others can understand it later"
 
 
-async def ask(visit: Visit, service: str, *path: str, **params: str | int) -> Any:  # noqa: ANN401 - JSON
-    """Return what a service says. Raises PageError where it cannot, or has no such thing, RefusedError for a no."""
+async def fetch(
+    visit: Visit, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs
+) -> Result:
+    """Return a service's response. Raises RefusedError, or PageError if it is unavailable or lacks the resource."""
+    service = operation.service
     try:
-        found = await visit.site.reads.get(service, visit.vpd, *path, **params)
-    except RefusedError:
-        raise
-    except ReadError:
+        return await visit.site.client.call(operation, *_, **fields)
+    except NotFoundError:
+        raise PageError(404, f"The service {service} has nothing of this for the trust.") from None
+    except ServiceUnavailableError:
         raise PageError(503, f"The service {service} does not answer. Try again in a moment.") from None
-    if found is None:
-        raise PageError(404, f"The service {service} has nothing of this for the trust.")
-    return found
 
 
-async def ask_if(visit: Visit, service: str, *path: str, **params: str | int) -> Any:  # noqa: ANN401 - JSON
-    """Return what a service says; None when it cannot be asked, so that the rest of a page stays as it is."""
+async def fetch_optional(
+    visit: Visit, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs
+) -> Result | None:
+    """Return a service's response, or None on any failure, so that the rest of the page is still shown."""
     try:
-        return await visit.site.reads.get(service, visit.vpd, *path, **params)
-    except ReadError:
+        return await visit.site.client.call(operation, *_, **fields)
+    except ServiceError:
         return None
 
 
-async def act(visit: Visit, service: str, *path: str, deed: str, subject: str, said: Mapping[str, Any]) -> Any:  # noqa: ANN401 - JSON
-    """Have a service do something in the visitor's name, and write down who asked for what, why, and how it went.
+async def fetch_json(
+    visit: Visit, operation: Operation[Fields, Any], /, *_: Fields.args, **fields: Fields.kwargs
+) -> Any:  # noqa: ANN401 - JSON
+    """Like ``fetch``, for a page that adds keys to the response or formats its JSON."""
+    return operation.to_json(await fetch(visit, operation, *_, **fields))
 
-    ``said`` holds ``why``. ``subject`` goes into the audit: ids only. Raises RefusedError when the service says no,
-    PageError when nobody knows whether it was done.
+
+async def fetch_optional_json(
+    visit: Visit, operation: Operation[Fields, Any], /, *_: Fields.args, **fields: Fields.kwargs
+) -> Any:  # noqa: ANN401 - JSON
+    """Like ``fetch_optional``, for a page that adds keys to the response or formats its JSON."""
+    result = await fetch_optional(visit, operation, *_, **fields)
+    return None if result is None else operation.to_json(result)
+
+
+async def act(
+    visit: Visit, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs
+) -> Result:
+    """Call an action and audit it as its operation declares.
+
+    Raises RefusedError if the service refuses, and PageError if the outcome is unknown.
     """
-    why = str(said.get("why", ""))
     try:
-        done = await visit.site.reads.act(service, visit.vpd, *path, who=visit.caller.who, said=said)
+        result = await visit.site.client.call(operation, *_, **fields)
     except RefusedError:
-        await note(visit, f"{deed} (refused)", subject, why)
+        await record_action(visit, operation, fields, "refused")
         raise
-    except ReadError:
-        await note(visit, f"{deed} (no answer)", subject, why)
-        sentence = f"The service {service} does not answer. It may have done this: look before you ask for it again."
+    except ServiceUnavailableError:
+        await record_action(visit, operation, fields, "no answer")
+        sentence = (
+            f"The service {operation.service} does not answer. It may have done this: look before you ask for it again."
+        )
         raise PageError(503, sentence) from None
-    await note(visit, deed, subject, why)
-    return done
+    await record_action(visit, operation, fields, "done")
+    return result
 
 
-async def note(visit: Visit, deed: str, subject: str, why: str) -> None:
-    """Write down what was asked for in the visitor's name."""
-    await visit.site.sessions.write_down(visit.vpd, visit.caller.who, deed, subject=subject, why=why)
+async def record_action(visit: Visit, operation: AnyOperation, fields: Mapping[str, object], outcome: Outcome) -> None:
+    """Add the console's own entry for an action that it passed on, under the signed-in user's name."""
+    if operation.audit is not None:
+        values = {**fields, **operation.path_parameters, "who": visit.caller.who}
+        await AuditStore(visit.site.work).record(
+            create_audit_entry(operation.service, operation.audit, values, outcome)
+        )
+
+
+def audit_as(operation: Operation[Fields, Result], action: str, subject: str) -> Operation[Fields, Result]:
+    """Return the operation with the action name and subject template that one page records for it."""
+    return replace(operation, audit=Audit(action, subject))
 
 
 async def handles(visit: Visit) -> Callable[[str], str]:

@@ -19,7 +19,6 @@ from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.oidc import Provider
 from services.console.web.access.rights import PAGES, Caller, Open, Right
 from services.console.web.access.sessions import Session, Sessions, hashed
-from services.console.web.reads import Reads
 from shared.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
 from shared.db.engine import Reader
@@ -51,7 +50,7 @@ class Site:
     work: Work
     reader: Reader
     clock: Clock
-    reads: Reads
+    client: ServiceClient
     sessions: Sessions
     provider: Provider | None = None
     demo: DemoAccounts | None = None
@@ -68,11 +67,6 @@ class Site:
         made.filters |= words.FILTERS
         made.globals |= {"Right": Right}
         object.__setattr__(self, "templates", made)
-
-    @property
-    def client(self) -> ServiceClient:
-        """The typed client for the other services."""
-        return self.reads.client
 
     async def needs(self, trusts: Sequence[TrustConfig]) -> Needs:
         """Ask every service what of these trusts needs somebody now."""

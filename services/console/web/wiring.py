@@ -2,16 +2,17 @@
 
 from starlette.types import ASGIApp
 
+from services.console.peers import create_peer_client
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.guard import api_guard, machines
 from services.console.web.access.sessions import Sessions
 from services.console.web.app import make_pages, provider_of
-from services.console.web.reads import Reads, over_http
 from services.console.web.site import Site
 from shared.clock import Clock
 from shared.config import BridgeConfig
 from shared.db.engine import Reader
 from shared.db.unit import Work
+from shared.network.service_client import ServiceClient
 from shared.service.authentication import Guard
 from shared.service.component import Context
 
@@ -26,7 +27,7 @@ def pages_of(context: Context) -> ASGIApp:
     """Return the pages as a service runs them. Raises ConfigurationError when the provider's secret cannot be read."""
     console = context.config.console
     sessions = Sessions(context.work.engine, console.session)
-    reads = over_http(console.services, context.api_token)
+    client = create_peer_client(context)
     provider = provider_of(context.config)
     return make_pages(
         Site(
@@ -34,7 +35,7 @@ def pages_of(context: Context) -> ASGIApp:
             context.work,
             context.reader,
             context.clock,
-            reads,
+            client,
             sessions,
             provider=provider,
             faults=context.faults,
@@ -43,8 +44,8 @@ def pages_of(context: Context) -> ASGIApp:
 
 
 def demo_pages(
-    config: BridgeConfig, work: Work, reader: Reader, clock: Clock, reads: Reads, accounts: DemoAccounts
+    config: BridgeConfig, work: Work, reader: Reader, clock: Clock, client: ServiceClient, accounts: DemoAccounts
 ) -> ASGIApp:
     """Return the pages of a demonstration, with local accounts."""
     sessions = Sessions(work.engine, config.console.session)
-    return make_pages(Site(config, work, reader, clock, reads, sessions, demo=accounts))
+    return make_pages(Site(config, work, reader, clock, client, sessions, demo=accounts))

@@ -9,7 +9,7 @@ from fastapi import FastAPI, HTTPException
 
 from esrbridge.embedded import as_role
 from services.console.notices.desk import NoticeDesk
-from services.console.web.reads import STEPS
+from services.console.peers import SERVICES as PEERS
 from shared.clock import LONDON, FixedClock
 from shared.config import BridgeConfig
 from shared.contracts.confirmations import NightTotals
@@ -32,7 +32,7 @@ class Rig:
     work: Work
     config: BridgeConfig | None = None
     desk: NoticeDesk | None = None
-    issues: dict = field(default_factory=lambda: {service: [] for service in STEPS})
+    issues: dict = field(default_factory=lambda: {service: [] for service in PEERS})
     """By service; None if it is down."""
     own_issues: list = field(default_factory=list)
     files: dict = field(default_factory=dict)
@@ -51,7 +51,7 @@ class Rig:
 
         clients = {
             name: httpx2.AsyncClient(transport=httpx2.ASGITransport(self._create_app(name)), base_url=f"http://{name}")
-            for name in STEPS
+            for name in PEERS
         }
         return NoticeDesk(self.work, self.config, ServiceClient(clients.__getitem__), read_own_issues)
 

@@ -2,7 +2,7 @@
 
 import json
 
-from services.console.web.reads import STEPS
+from services.console.peers import SERVICES as PEERS
 from shared.config import BridgeConfig
 from tests.service.harness import listening, running
 from tests.support.notifications import run_mail_server, run_receiver
@@ -24,7 +24,7 @@ async def test_failing_channels_show_in_metrics_and_the_needs_list_until_a_test_
         console = {
             "mail": mailbox.settings,
             "notify": [{"mail": [HOST], "summary": "00:00"}],
-            "services": dict.fromkeys(STEPS, f"http://{other_services.host}"),
+            "services": dict.fromkeys(PEERS, f"http://{other_services.host}"),
         }
         trusts = [{"vpd": "991", "notify": [{"mail": [GOOD, BAD], "summary": "00:00"}]}, {"vpd": "992"}]
         config = BridgeConfig.model_validate({"trusts": trusts, "console": console})

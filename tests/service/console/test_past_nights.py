@@ -13,11 +13,12 @@ from services.console.needs import past
 from services.console.web.access.demo import DemoAccounts
 from shared.attention.matters import Matter, What
 from shared.clock import LONDON
+from shared.contracts.ingest import FeedDay
 from tests.e2e.trusts import act, later, open_trust, put
 from tests.service.console.web.rig import NOON, web
 
 MORNING = datetime(2026, 3, 4, 7, tzinfo=LONDON)
-APPLIED = [{"vpd": "991", "day": "2026-03-04", "applied": True, "issues": {}}]
+APPLIED = [FeedDay(vpd="991", day=date(2026, 3, 4), applied=True, issues={})]
 
 
 @pytest.fixture

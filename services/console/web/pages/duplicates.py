@@ -8,10 +8,18 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.access.rights import Right
-from services.console.web.doing import SAY_WHY, act, ask, handles, told, why_of
-from services.console.web.reads import RefusedError
+from services.console.web.doing import (
+    SAY_WHY,
+    act,
+    fetch_json,
+    handles,
+    told,
+    why_of,
+)
 from services.console.web.site import Page, PageError, Visit
+from shared.contracts import people
 from shared.json_types import Json
+from shared.network.service_client import RefusedError
 
 PAGE: Final = 50
 STATES: Final = {
@@ -46,7 +54,8 @@ async def more(visit: Visit) -> Response:
 async def _list(visit: Visit, state: str, after: str = "") -> Response:
     if state not in STATES:
         raise PageError(404, "There is no such state.")
-    found = await ask(visit, "people", "duplicates", state=state, limit=PAGE + 1, after=after)
+    filters: dict[str, Any] = {"state": state, "after": after}
+    found = await fetch_json(visit, people.LIST_DUPLICATES.at(visit.vpd), limit=PAGE + 1, **filters)
     last = found[PAGE - 1] if len(found) > PAGE else None
     return visit.page(
         "people/duplicates.html",
@@ -79,7 +88,7 @@ async def reveal(visit: Visit) -> Response:
     for person_id in (one["person_id"], one["other_person_id"]):
         subject, who = handle(person_id), visit.caller.who
         await visit.site.sessions.write_down(visit.vpd, who, "revealed", subject=subject, column=field, why=why)
-    plain = await _one(visit, reveal="true")
+    plain = await _one(visit, reveal=True)
     return _pair(visit, one, field=field, shown=[each[field] for each in plain["people"]])
 
 
@@ -90,22 +99,20 @@ async def decide(visit: Visit) -> Response:
         return _pair(visit, one, 422, problem=("decision", "Choose what they are"))
     if not why:
         return _pair(visit, one, 422, problem=("decide-why", SAY_WHY))
-    ids = (one["person_id"], one["other_person_id"])
-    handle = await handles(visit)
-    subject = f"{handle(ids[0])} {handle(ids[1])}"
-    said = {"decision": decision, "why": why}
+    operation = people.DECIDE_DUPLICATE.at(visit.vpd, one["person_id"], one["other_person_id"])
+    fields: dict[str, Any] = {"decision": decision}
     try:
-        await act(visit, "people", "duplicates", *ids, deed=f"duplicates: {decision}", subject=subject, said=said)
+        await act(visit, operation, who=visit.caller.who, why=why, **fields)
     except RefusedError as error:
         return _pair(visit, one, 409, problem=("decide-why", error.sentence))
     return RedirectResponse(visit.path("duplicates", done=decision), 303)
 
 
-async def _one(visit: Visit, **asked: str) -> Json:
+async def _one(visit: Visit, *, reveal: bool = False) -> Json:
     ids = told(visit, "one", 60), told(visit, "other", 60)
     if not all(ids):
         raise PageError(422, "The form does not say whom it is about.")
-    return dict(await ask(visit, "people", "duplicates", *ids, **asked))
+    return dict(await fetch_json(visit, people.GET_DUPLICATE.at(visit.vpd, *ids), reveal=reveal))
 
 
 def _offered(one: Json) -> list[str]:

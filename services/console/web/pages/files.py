@@ -5,10 +5,17 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.deciding import CHOICES, DONE, choices_of
-from services.console.web.doing import SAY_WHY, act, told, why_of
+from services.console.web.doing import (
+    SAY_WHY,
+    act,
+    told,
+    why_of,
+)
 from services.console.web.night import RUNNING, day_of, place_of
-from services.console.web.reads import ReadError, RefusedError
 from services.console.web.site import PageError, Visit
+from shared.contracts import ingest
+from shared.contracts.operation import AnyOperation
+from shared.network.service_client import NotFoundError, RefusedError, ServiceError
 
 PAGE: Final = 50
 MOST_LINE: Final = 2_000_000_000
@@ -53,12 +60,15 @@ async def listing(visit: Visit) -> Response:
     )
 
 
-async def _page(visit: Visit, said: dict[str, str]) -> list[dict[str, Any]]:
+async def _page(visit: Visit, said: dict[str, Any]) -> list[dict[str, Any]]:
     try:
-        return list(await visit.site.reads.get("ingest", visit.vpd, "files", limit=PAGE + 1, **said))
+        return [
+            file.to_json()
+            for file in await visit.site.client.call(ingest.LIST_FILES.at(visit.vpd), limit=PAGE + 1, **said)
+        ]
     except RefusedError:
         raise PageError(404, "There is no such page of the list.") from None
-    except ReadError:
+    except ServiceError:
         raise _away() from None
 
 
@@ -70,9 +80,9 @@ async def decide(visit: Visit) -> Response:
         return await show(visit, 422, (f"{place}-decision", "Choose what to do"))
     if not why:
         return await show(visit, 422, (f"{place}-why", SAY_WHY))
-    said = {"why": why, "sha256": told(visit, "sha256", 64)}
+    operation = ingest.FILE_ACTIONS[decision].at(visit.vpd, name)
     try:
-        await act(visit, "ingest", "files", name, decision, deed=f"files: {decision}", subject=name, said=said)
+        await act(visit, operation, who=visit.caller.who, why=why, sha256=told(visit, "sha256", 64))
     except RefusedError as error:
         return await show(visit, 409, (f"{place}-why", error.sentence))
     return RedirectResponse(visit.path("files", name, done=decision), 303)
@@ -81,13 +91,13 @@ async def decide(visit: Visit) -> Response:
 async def show(visit: Visit, status: int = 200, trouble: tuple[str, str] | None = None) -> Response:
     """Show every arrival of a name, its account, what may be done, and on request what became of one line."""
     name = str(visit.request.path_params["name"])
-    arrivals = await _read(visit, "files", name)
+    arrivals = await _read(visit, ingest.GET_FILE.at(visit.vpd, name))
     line, fate, problem = visit.asked("line"), None, ""
     if line:
         if not (line.isascii() and line.isdecimal() and 0 < int(line[:12]) <= MOST_LINE and len(line) < 12):
             problem = "Enter the number of a line, for example 17"
         else:
-            fate = await _read(visit, "files", name, "lines", str(int(line)), must=False)
+            fate = await _read(visit, ingest.GET_LINE.at(visit.vpd, name, int(line)), must=False)
             problem = "" if fate else f"Line {int(line)} has no result: there is no such line, or it is still at work"
     shown = [_told(one) | {"choices": choices_of(one)} for one in arrivals]
     at_work = any(one["at_work"] for one in shown)
@@ -123,14 +133,15 @@ def _told(one: dict[str, Any]) -> dict[str, Any]:
     }
 
 
-async def _read(visit: Visit, *path: str, must: bool = True) -> Any:  # noqa: ANN401 - JSON
+async def _read(visit: Visit, operation: AnyOperation, *, must: bool = True) -> Any:  # noqa: ANN401 - JSON
     try:
-        found = await visit.site.reads.get("ingest", visit.vpd, *path)
-    except ReadError:
+        return operation.to_json(await visit.site.client.call(operation))
+    except NotFoundError:
+        if must:
+            raise PageError(404, "No file of this name has come for this trust.") from None
+        return None
+    except ServiceError:
         raise _away() from None
-    if found is None and must:
-        raise PageError(404, "No file of this name has come for this trust.")
-    return found
 
 
 def _away() -> PageError:

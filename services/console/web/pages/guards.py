@@ -7,10 +7,21 @@ from starlette.responses import RedirectResponse, Response
 
 from services.console.web import deciding
 from services.console.web.deciding import choices_of
-from services.console.web.doing import SAY_WHY, act, ask_if, number_of, told, why_of
-from services.console.web.reads import RefusedError
+from services.console.web.doing import (
+    SAY_WHY,
+    act,
+    audit_as,
+    fetch_optional,
+    fetch_optional_json,
+    number_of,
+    told,
+    why_of,
+)
 from services.console.web.site import Page, Visit
+from shared.contracts import accounts, ingest
+from shared.contracts.operation import AnyOperation
 from shared.json_types import Json
+from shared.network.service_client import RefusedError
 
 PEOPLE: Final = 20
 DAYS: Final = 10
@@ -35,9 +46,9 @@ async def listing(visit: Visit) -> Response:
 
 async def _page(visit: Visit, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for the template
     waiting, days, decisions, files = await asyncio.gather(
-        ask_if(visit, "outbound", "guards", "suspensions", limit=PEOPLE),
-        ask_if(visit, "outbound", "guards"),
-        ask_if(visit, "outbound", "decisions", subject="suspensions"),
+        fetch_optional_json(visit, accounts.GET_SUSPENSIONS.at(visit.vpd), limit=PEOPLE),
+        fetch_optional_json(visit, accounts.LIST_GUARD_DAYS.at(visit.vpd)),
+        fetch_optional_json(visit, accounts.LIST_DECISIONS.at(visit.vpd), subject="suspensions"),
         _held(visit),
     )
     about = {"problem": None, "done": "", "place": ""} | said
@@ -65,11 +76,13 @@ def _share(waiting: Json | None) -> str:
 
 async def _held(visit: Visit) -> list[Json] | None:
     """Return the held files that an operator may let in, each with what may be done. None: nobody can tell."""
-    found = await ask_if(visit, "ingest", "files", status="held", limit=HELD)
+    found = await fetch_optional(visit, ingest.LIST_FILES.at(visit.vpd), status="held", limit=HELD)
     if found is None:
         return None
-    names = list(dict.fromkeys(one["name"] for one in found if one["status"] == "held"))
-    arrivals = await asyncio.gather(*(ask_if(visit, "ingest", "files", name) for name in names))
+    names = list(dict.fromkeys(file.name for file in found if file.status == "held"))
+    arrivals = await asyncio.gather(
+        *(fetch_optional_json(visit, ingest.GET_FILE.at(visit.vpd, name)) for name in names)
+    )
     return [
         one | {"choices": choices_of(one)}
         for arrival in arrivals
@@ -85,10 +98,9 @@ async def suspensions(visit: Visit) -> Response:
         return await _page(visit, 422, problem=("suspensions-decision", "Choose what to do"))
     if not why:
         return await _page(visit, 422, problem=("suspensions-why", SAY_WHY))
-    said = {"why": why, "expected": expected}
+    operation: AnyOperation = accounts.RELEASE_SUSPENSIONS if decision == "release" else accounts.REFUSE_SUSPENSIONS
     try:
-        deed = f"guards: {decision}"
-        await act(visit, "outbound", "guards", "suspensions", decision, deed=deed, subject="suspensions", said=said)
+        await act(visit, operation.at(visit.vpd), who=visit.caller.who, why=why, expected=expected)
     except RefusedError as error:
         return await _page(visit, 409, problem=("suspensions-why", error.sentence))
     return RedirectResponse(visit.path("guards", done=decision), 303)
@@ -102,9 +114,9 @@ async def file(visit: Visit) -> Response:
         return await _page(visit, 422, problem=(f"{place}-decision", "Choose what to do"))
     if not why:
         return await _page(visit, 422, problem=(f"{place}-why", SAY_WHY))
-    said = {"why": why, "sha256": told(visit, "sha256", 64)}
+    operation = audit_as(ingest.FILE_ACTIONS[decision].at(visit.vpd, name), f"guards: {decision} file", "{name}")
     try:
-        await act(visit, "ingest", "files", name, decision, deed=f"guards: {decision} file", subject=name, said=said)
+        await act(visit, operation, who=visit.caller.who, why=why, sha256=told(visit, "sha256", 64))
     except RefusedError as error:
         return await _page(visit, 409, problem=(f"{place}-why", error.sentence))
     return RedirectResponse(visit.path("guards", done=f"file-{decision}"), 303)

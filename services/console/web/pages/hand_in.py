@@ -1,13 +1,19 @@
 """Handing in a file that did not come by itself, such as one that ESR's service desk has sent by mail."""
 
-from typing import Final
+from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web import uploads
-from services.console.web.doing import SAY_WHY, note, told, why_of
-from services.console.web.reads import ReadError, RefusedError
+from services.console.web.doing import (
+    SAY_WHY,
+    record_action,
+    told,
+    why_of,
+)
 from services.console.web.site import Page, PageError, Visit
+from shared.contracts import ingest
+from shared.network.service_client import RefusedError, ServiceError
 
 ORIGINS: Final = (
     ("esr", "From ESR"),
@@ -33,14 +39,18 @@ async def take(visit: Visit) -> Response:
         return _page(visit, 422, ("origin", "Choose where the file comes from"))
     if not why:
         return _page(visit, 422, ("why", SAY_WHY))
+    operation = ingest.UPLOAD_FILE.at(visit.vpd)
+    query: dict[str, Any] = {"name": name, "origin": origin}
+    entry = {"name": name, "why": why}
     try:
-        await visit.site.reads.hand_in(visit.vpd, name, origin, content)
+        await visit.site.client.upload(operation, content, **query)
     except RefusedError as error:
-        await note(visit, "files: hand in (refused)", name, why)
+        await record_action(visit, operation, entry, "refused")
         return _page(visit, 409, ("file", error.sentence))
-    except ReadError:
+    except ServiceError:
+        await record_action(visit, operation, entry, "no answer")
         raise PageError(503, "The service that keeps files does not answer. Try again in a moment.") from None
-    await note(visit, "files: hand in", name, why)
+    await record_action(visit, operation, entry, "done")
     return RedirectResponse(visit.path("files", name, done="hand-in"), 303)
 
 

@@ -6,11 +6,18 @@ from typing import Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.access.rights import Right
-from services.console.web.doing import SAY_WHY, act, ask_if, why_of
-from services.console.web.reads import RefusedError
+from services.console.web.doing import (
+    SAY_WHY,
+    act,
+    fetch_optional,
+    fetch_optional_json,
+    why_of,
+)
 from services.console.web.site import Page, Visit
 from shared.attention.matters import What
 from shared.config import TrustConfig
+from shared.contracts import accounts, common, outbound
+from shared.network.service_client import RefusedError
 
 DONE: Final = "The LMS is tried again now. Load this page again in a minute to see what came of it."
 
@@ -26,7 +33,7 @@ async def try_again(visit: Visit) -> Response:
     if not why:
         return await _page(visit, 422, problem=("why", SAY_WHY))
     try:
-        await act(visit, "outbound", "site", "try", deed="lms: try again", subject="lms", said={"why": why})
+        await act(visit, accounts.RETRY_LMS.at(visit.vpd), who=visit.caller.who, why=why)
     except RefusedError as error:
         return await _page(visit, 409, problem=("why", error.sentence))
     return RedirectResponse(visit.path("lms", done="yes"), 303)
@@ -34,13 +41,14 @@ async def try_again(visit: Visit) -> Response:
 
 async def _page(visit: Visit, status: int = 200, **said: object) -> Response:
     site, counts = await asyncio.gather(
-        ask_if(visit, "outbound", "site"), ask_if(visit, "outbound", "outbound", "summary")
+        fetch_optional_json(visit, accounts.GET_LMS_STATUS.at(visit.vpd)),
+        fetch_optional_json(visit, outbound.GET_SUMMARY.at(visit.vpd)),
     )
     about: dict[str, object] = {"problem": None, "done": ""} | said
     about["secrets"] = secrets_of(visit.trust) if visit.may(Right.SETTINGS) else []
-    about["refused"] = sum(one.get("refused", 0) for name, one in (counts or {}).items() if name != "completions")
-    issues = await ask_if(visit, "outbound", "attention") or ()
-    about["refused"] += sum(issue["number"] for issue in issues if issue["what"] == What.JOBS_REFUSED)
+    refused = sum(one.get("refused", 0) for name, one in (counts or {}).items() if name != "completions")
+    issues = await fetch_optional(visit, common.LIST_ISSUES.on("outbound").at(visit.vpd)) or ()
+    about["refused"] = refused + sum(issue.number for issue in issues if issue.what == What.JOBS_REFUSED)
     return visit.page("lms.html", status, trust=visit.trust, site=site, counts=counts, **about)
 
 

@@ -4,10 +4,22 @@ from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.doing import SAY_WHY, act, ask, ask_if, handles, number_of, told, why_of
-from services.console.web.reads import RefusedError
+from services.console.web.doing import (
+    SAY_WHY,
+    act,
+    fetch_json,
+    fetch_optional,
+    fetch_optional_json,
+    handles,
+    number_of,
+    told,
+    why_of,
+)
 from services.console.web.site import Page, PageError, Visit
+from shared.contracts import accounts
+from shared.contracts.people import SEARCH_PEOPLE
 from shared.json_types import Json
+from shared.network.service_client import RefusedError
 
 REASONS: Final = {
     "ni-number-agrees-alone": "The NI number is the same, but birth date or last name are not, or are not known.",
@@ -50,8 +62,8 @@ async def find(visit: Visit) -> Response:
     if not number:
         decided = await _decided(visit, limit=PAGE)
         return await _list(visit, 422, decided=decided, problem=("staff", "Enter a staff number"))
-    people = await ask_if(visit, "people", "people", q=number)
-    ids = sorted({number, *(one["person_id"] for one in people or ())})[:MOST_PEOPLE]
+    people = await fetch_optional(visit, SEARCH_PEOPLE.at(visit.vpd), q=number)
+    ids = sorted({number, *(person.person_id for person in people or ())})[:MOST_PEOPLE]
     found = [await _decided(visit, subject=person_id, limit=PAGE) for person_id in ids]
     handle = await handles(visit)
     for person_id in ids:
@@ -64,7 +76,7 @@ async def find(visit: Visit) -> Response:
 
 async def _list(visit: Visit, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for the template
     about = {"older": "", "paged": False, "staff": "", "problem": None, "away": False} | said
-    asked, handle = await ask(visit, "outbound", "matches"), await handles(visit)
+    asked, handle = await fetch_json(visit, accounts.LIST_MATCHES.at(visit.vpd)), await handles(visit)
     people = [
         {"handle": handle(one["person_id"]), "person_id": one["person_id"], "why": _reason(one)}
         | {"accounts": len(one["candidates"])}
@@ -95,7 +107,7 @@ async def reveal(visit: Visit) -> Response:
         return await _page(visit, one, 422, problem=problem, field=field)
     sessions, subject = visit.site.sessions, _handle(visit)
     await sessions.write_down(visit.vpd, visit.caller.who, "revealed", subject=subject, column=field, why=why)
-    plain = await ask(visit, "outbound", "matches", reveal="true")
+    plain = await fetch_json(visit, accounts.LIST_MATCHES.at(visit.vpd), reveal=True)
     shown = next((each for each in plain if each["person_id"] == one["person_id"]), None)
     if shown is None:
         raise PageError(404, "This has just been decided.")
@@ -127,10 +139,9 @@ async def ask_undo(visit: Visit) -> Response:
 
 
 async def _act(visit: Visit, person_id: str, verdict: str, why: str, lms_id: str, one: Json | None) -> Response:
-    said = {"decision": verdict, "why": why, "lms_id": lms_id}
-    deed, subject = f"matches: {verdict}", _handle(visit)
+    fields: dict[str, Any] = {"decision": verdict, "lms_id": lms_id}
     try:
-        await act(visit, "outbound", "matches", person_id, "decision", deed=deed, subject=subject, said=said)
+        await act(visit, accounts.DECIDE_MATCH.at(visit.vpd, person_id), who=visit.caller.who, why=why, **fields)
     except RefusedError as error:
         if one is None:
             linked = {"person_id": person_id, "handle": _handle(visit), "number": number_of(told(visit, "n"), LARGEST)}
@@ -143,7 +154,7 @@ async def _act(visit: Visit, person_id: str, verdict: str, why: str, lms_id: str
 async def _open(visit: Visit) -> Json:
     """Return the question that the address stands for."""
     wanted, handle = _handle(visit), await handles(visit)
-    for one in await ask(visit, "outbound", "matches"):
+    for one in await fetch_json(visit, accounts.LIST_MATCHES.at(visit.vpd)):
         if handle(one["person_id"]) == wanted:
             return dict(one)
     raise PageError(404, "There is no such question. It may have been decided.")
@@ -158,9 +169,14 @@ async def _linked(visit: Visit) -> Json:
     raise PageError(404, "There is no link of this person that can be taken back.")
 
 
-async def _decided(visit: Visit, **asked: str | int) -> list[Json] | None:
+async def _decided(
+    visit: Visit, subject: str | None = None, after: int | None = None, *, limit: int
+) -> list[Json] | None:
     """Return decisions on accounts, newest first; ``undo``: it is a link that still stands. None: nobody can tell."""
-    made = await ask_if(visit, "outbound", "decisions", accounts="true", **asked)
+    filters: dict[str, Any] = {"subject": subject, "after": after}
+    made = await fetch_optional_json(
+        visit, accounts.LIST_DECISIONS.at(visit.vpd), accounts=True, limit=limit, **filters
+    )
     if made is None:
         return None
     handle = await handles(visit)

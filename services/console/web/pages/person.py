@@ -7,11 +7,15 @@ from typing import Any, Final
 from starlette.responses import JSONResponse, Response
 
 from services.console import person_file
-from services.console.web.doing import handles
-from services.console.web.reads import ReadError
+from services.console.web.doing import (
+    handles,
+)
 from services.console.web.sheets import attached, sheet
 from services.console.web.site import PageError, Visit
 from services.console.web.words import coded
+from shared.contracts import common
+from shared.contracts.people import SEARCH_PEOPLE
+from shared.network.service_client import NotFoundError, ServiceError
 
 LONGEST: Final = 60
 COLUMNS: Final = ("service", "part", "row", "name", "value")
@@ -68,21 +72,21 @@ async def reveal(visit: Visit) -> Response:
 
 async def _known_as(visit: Visit, number: str) -> list[dict[str, Any]]:
     try:
-        found = await visit.site.reads.get("people", visit.vpd, "people", q=number)
-    except ReadError:
+        found = await visit.site.client.call(SEARCH_PEOPLE.at(visit.vpd), q=number)
+    except NotFoundError:
+        return []
+    except ServiceError:
         raise _away("people") from None
-    return list(found or [])
+    return [person.to_json() for person in found]
 
 
 async def _whole(visit: Visit, person_id: str) -> dict[str, Any]:
     async def held(service: str) -> list[dict[str, Any]]:
         try:
-            said = await visit.site.reads.get(service, visit.vpd, "people", person_id, "file")
-        except ReadError:
+            data = await visit.site.client.call(common.GET_PERSONAL_DATA.on(service).at(visit.vpd, person_id))
+        except ServiceError:
             raise _away(service) from None
-        if said is None:
-            raise _away(service)
-        return list(said["sections"])
+        return [section.to_json() for section in data.sections]
 
     site = visit.site
     return await person_file.whole(held, site.reader, site.clock, visit.vpd, person_id)

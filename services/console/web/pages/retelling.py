@@ -5,9 +5,16 @@ from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.doing import SAY_WHY, act, ask_if, why_of
-from services.console.web.reads import STEPS, RefusedError
+from services.console.peers import SERVICES
+from services.console.web.doing import (
+    SAY_WHY,
+    act,
+    fetch_optional_json,
+    why_of,
+)
 from services.console.web.site import Page, Visit
+from shared.contracts import common
+from shared.network.service_client import RefusedError
 
 DONE: Final = "Every service has begun to tell again what it knows. This page shows what is left."
 
@@ -23,17 +30,21 @@ async def ask(visit: Visit) -> Response:
     if not why:
         return await _page(visit, 422, problem=("why", SAY_WHY))
     try:
-        for service in STEPS:
-            await act(visit, service, "retelling", deed="tell again", subject=service, said={"why": why})
+        for service in SERVICES:
+            await act(visit, common.START_RESYNC.on(service).at(visit.vpd), who=visit.caller.who, why=why)
     except RefusedError as error:
         return await _page(visit, 409, problem=("why", error.sentence))
     return RedirectResponse(visit.path("retelling", done="yes"), 303)
 
 
 async def _page(visit: Visit, status: int = 200, **said: object) -> Response:
-    found = await asyncio.gather(*(ask_if(visit, service, "retelling") for service in STEPS))
+    found = await asyncio.gather(
+        *(fetch_optional_json(visit, common.GET_RESYNC.on(service).at(visit.vpd)) for service in SERVICES)
+    )
     about = {"problem": None, "done": ""} | said
-    return visit.page("retelling.html", status, trust=visit.trust, left=dict(zip(STEPS, found, strict=True)), **about)
+    return visit.page(
+        "retelling.html", status, trust=visit.trust, left=dict(zip(SERVICES, found, strict=True)), **about
+    )
 
 
 _HERE: Final = "/trusts/{vpd}/retelling"

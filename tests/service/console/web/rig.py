@@ -22,7 +22,6 @@ from services.console.web.access.rights import Caller
 from services.console.web.access.sessions import Sessions
 from services.console.web.app import make_pages
 from services.console.web.headers import SecurityHeaders
-from services.console.web.reads import Reads
 from services.console.web.site import Site
 from shared import records
 from shared.clock import LONDON, FixedClock
@@ -32,7 +31,9 @@ from shared.db.engine import Reader, make_engine
 from shared.db.unit import Work
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
+from shared.network.service_client import ServiceClient
 from tests.service.console.dead_letters.rig import forget
+from tests.support.responses import fill_response
 
 ADDRESS = "https://console.example"
 NOON = datetime(2026, 3, 4, 12, tzinfo=LONDON)
@@ -78,7 +79,9 @@ Handed = list[tuple[str, str, bytes]]
 """Files that were handed in: name, origin and content."""
 
 
-def reads_of(said: Mapping[str, Any], posted: Posted | None = None, handed: Handed | None = None) -> Reads:
+def create_services(
+    said: Mapping[str, Any], posted: Posted | None = None, handed: Handed | None = None
+) -> dict[str, httpx2.AsyncClient]:
     """Services that say what the test lays out; of anything else that there is no such thing.
 
     A number is a status, a text a refusal with 409. ``service/path?name=value`` stands for questions that say so, and
@@ -91,45 +94,43 @@ def reads_of(said: Mapping[str, Any], posted: Posted | None = None, handed: Hand
         app = FastAPI()
 
         @app.get("/v1/{route}")
-        def of_all_trusts(route: str) -> Any:
-            return _answer(said.get(f"{name}/{route}"))
+        def of_all_trusts(route: str, request: Request) -> Any:
+            return _answer(name, request, said.get(f"{name}/{route}"))
 
         @app.get("/v1/trusts/{vpd}/{path:path}")
         def answer(vpd: str, path: str, request: Request) -> Any:
             asked = set(request.query_params.items())
             begins = f"{name}/{path}?"
             narrow = [key for key in said if key.startswith(begins) and set(parse_qsl(key[len(begins) :])) <= asked]
-            return _answer(said.get(narrow[0] if narrow else f"{name}/{path}"))
+            return _answer(name, request, said.get(narrow[0] if narrow else f"{name}/{path}"))
 
         @app.post("/v1/trusts/{vpd}/files")
         async def take(vpd: str, name: str, origin: str, request: Request) -> Any:
             taken.append((name, origin, await request.body()))
-            return {"name": name}
+            return _answer("ingest", request, {"name": name})
 
         @app.post("/v1/trusts/{vpd}/{path:path}")
         async def do(vpd: str, path: str, request: Request) -> Any:
             done.append((f"{name}/{path}", await request.json()))
-            return _answer(said.get(f"POST {name}/{path}"))
+            return _answer(name, request, said.get(f"POST {name}/{path}"))
 
         return app
 
     names = ("ingest", "people", "competency", "outbound", "confirmations")
-    return Reads(
-        {
-            name: httpx2.AsyncClient(transport=httpx2.ASGITransport(service(name)), base_url=f"http://{name}")
-            for name in names
-        }
-    )
+    return {
+        name: httpx2.AsyncClient(transport=httpx2.ASGITransport(service(name)), base_url=f"http://{name}")
+        for name in names
+    }
 
 
-def _answer(told: Any) -> Any:
+def _answer(service: str, request: Request, told: Any) -> Any:
     if told is None:
         raise HTTPException(404)
     if isinstance(told, int):
         raise HTTPException(told)
     if isinstance(told, str):
         raise HTTPException(409, told)
-    return told
+    return fill_response(service, request.method, request.url.path, told)
 
 
 @dataclass(slots=True)
@@ -156,6 +157,7 @@ class Web:
     said: dict[str, Any]
     posted: Posted = field(default_factory=list)
     handed: Handed = field(default_factory=list)
+    services: dict[str, httpx2.AsyncClient] = field(default_factory=dict)
 
     async def sign_in(self, *roles: RoleName, vpd: str = "991", who: str = "person-1") -> None:
         caller = Caller(who, "A Person", {vpd: frozenset(roles)} if roles else {})
@@ -218,12 +220,13 @@ async def web(
     laid_out = dict(FINE if said is None else said)
     posted: Posted = []
     handed: Handed = []
+    services = create_services(laid_out, posted, handed)
     site = Site(
         config,
         Work("console", engine, MemoryBroker(), clock),
         Reader(engine, "console"),
         clock,
-        reads_of(laid_out, posted, handed),
+        ServiceClient(services.__getitem__),
         Sessions(engine, config.console.session, moments),
         provider=provider,
         demo=DemoAccounts(config) if demo else None,
@@ -233,7 +236,7 @@ async def web(
     way = httpx2.ASGITransport(pages, raise_app_exceptions=False)
     try:
         async with httpx2.AsyncClient(transport=way, base_url=base) as browser:
-            yield Web(site, pages, browser, moments, laid_out, posted, handed)
+            yield Web(site, pages, browser, moments, laid_out, posted, handed, services)
     finally:
         async with engine.begin() as connection:
             for table in (SESSIONS, SIGN_INS, ATTEMPTS, LETTERS):

@@ -352,4 +352,5 @@ async def test_confirmations_and_outbound_answer_what_these_pages_ask_and_refuse
 
 def with_services(site: Web, **clients: httpx2.AsyncClient) -> None:
     """Let the pages ask real services."""
-    site.site.reads._clients = {**site.site.reads._clients, **clients}
+    site.services.update(clients)
+    site.site.client._connect.cache_clear()

@@ -21,8 +21,8 @@ from services.competency.compliance.api import add_compliance_routes
 from services.console.web.app import make_pages
 from services.console.web.pages.compliance.asking import NOBODYS, Asked
 from services.console.web.pages.compliance.plot import HEIGHT, WIDTH, plot
-from services.console.web.reads import Reads
 from shared.db.engine import Reader, make_engine
+from shared.network.service_client import ServiceClient
 from tests.service.console.web.rig import ADDRESS, Web, web
 
 PAGE = "/trusts/991/compliance"
@@ -224,7 +224,7 @@ async def test_the_service_itself_answers_what_the_pages_ask(
     app = FastAPI()
     app.include_router(router)
     async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://competency") as service:
-        pages = make_pages(replace(site.site, reads=Reads({"competency": service})))
+        pages = make_pages(replace(site.site, client=ServiceClient({"competency": service}.__getitem__)))
         way = httpx2.ASGITransport(pages)
         async with httpx2.AsyncClient(transport=way, base_url=ADDRESS, cookies=site.browser.cookies) as browser:
             figures = await browser.get(f"{PAGE}?by=organisation")

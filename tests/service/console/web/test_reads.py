@@ -9,31 +9,36 @@ import pytest
 import uvicorn
 from fastapi import FastAPI, HTTPException, Request, Response
 
-from services.console.web.reads import STEPS, ReadError, Reads, over_http
-from shared.config.console import ServiceAddresses
+from services.console.peers import SERVICES
+from shared.contracts import accounts, common, confirmations, ingest
+from shared.contracts.base import NoParameters
+from shared.contracts.operation import Operation
+from shared.network.service_client import NotFoundError, ServiceClient, ServiceUnavailableError
 from tests.service.conftest import Serve
 from tests.support.waiting import eventually
 
-ASKED: dict[str, list[tuple[str, ...]]] = {
-    "ingest": [("files",), ("alarms",)],
-    "confirmations": [("completions", "nights"), ("completions", "refused")],
-    "outbound": [("guards",), ("matches",), ("site",)],
+ASKED = {
+    "ingest": [ingest.LIST_FILES, ingest.LIST_ALARMS],
+    "confirmations": [confirmations.LIST_NIGHTS, confirmations.LIST_REFUSALS],
+    "outbound": [accounts.LIST_GUARD_DAYS, accounts.LIST_MATCHES, accounts.GET_LMS_STATUS],
 }
+ECHO = Operation("ingest", "GET", "/v1/trusts/991/{name}", NoParameters, dict)
 """What *Tonight* and *Files* ask, besides the steps of the night."""
 
 
-@pytest.mark.parametrize("service", STEPS)
+@pytest.mark.parametrize("service", SERVICES)
 async def test_each_service_answers_what_the_console_asks_of_it(serve: Serve, service: str) -> None:
     async with serve(service) as running:
-        reads = Reads({service: running.client})
-        for path in ASKED.get(service, []):
-            assert await reads.get(service, "991", *path) is not None
-        assert (await reads.get(service, "991", "nights"))["late"] == []
+        client, night = ServiceClient(lambda _: running.client), common.GET_NIGHT.on(service).at("991")
+        for operation in ASKED.get(service, []):
+            assert await client.call(operation.at("991")) is not None
+        assert (await client.call(night)).late == []
         if service == "ingest":
-            assert await reads.get(service, "991", "files", "none.csv") is None
-            assert await reads.get(service, "991", "files", "none.csv", "lines", "1") is None
-        with pytest.raises(ReadError):
-            await Reads({service: running.stranger}).get(service, "991", "nights")
+            for operation in (ingest.GET_FILE.at("991", "none.csv"), ingest.GET_LINE.at("991", "none.csv", 1)):
+                with pytest.raises(NotFoundError):
+                    await client.call(operation)
+        with pytest.raises(ServiceUnavailableError):
+            await ServiceClient(lambda _: running.stranger).call(night)
 
 
 @asynccontextmanager
@@ -65,18 +70,19 @@ def other() -> FastAPI:
 
 async def test_the_token_goes_with_each_question_and_names_are_kept_whole() -> None:
     async with listening(other()) as url:
-        reads = over_http(ServiceAddresses(ingest=url), "the shared token")
-        said = await reads.get("ingest", "991", "files", "a b?c#d", since="2026-03-04")
+        client = ServiceClient.over_http(url, "the shared token")
+        said = await client.call(ECHO.at("a b?c#d"), since="2026-03-04")
         assert said["token"] == "Bearer the shared token"
-        assert (said["path"], said["query"]) == ("files/a b?c#d", {"since": "2026-03-04"})
+        assert (said["path"], said["query"]) == ("a b?c#d", {"since": "2026-03-04"})
 
 
-async def test_what_is_not_there_is_none_and_what_goes_wrong_is_said() -> None:
+async def test_what_is_not_there_and_what_goes_wrong_is_said() -> None:
     async with listening(other()) as url:
-        reads = over_http(ServiceAddresses(ingest=url), "the shared token")
-        assert await reads.get("ingest", "991", "404") is None
+        client = ServiceClient.over_http(url, "the shared token")
+        with pytest.raises(NotFoundError):
+            await client.call(ECHO.at("404"))
         for path in ("401", "403", "500", "503", "broken"):
-            with pytest.raises(ReadError, match="ingest"):
-                await reads.get("ingest", "991", path)
-    with pytest.raises(ReadError, match="does not answer"):
-        await reads.get("ingest", "991", "files")
+            with pytest.raises(ServiceUnavailableError, match="ingest"):
+                await client.call(ECHO.at(path))
+    with pytest.raises(ServiceUnavailableError, match="does not answer"):
+        await client.call(ECHO.at("files"))

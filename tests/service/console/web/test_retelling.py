@@ -4,12 +4,12 @@ from collections.abc import AsyncIterator, Mapping
 
 import pytest
 
-from services.console.web.reads import STEPS
+from services.console.peers import SERVICES as PEERS
 from tests.service.console.web.rig import Web, web
 
 HERE = "/trusts/991/retelling"
 LEFT = [{"part": "people", "asked_at": "2026-03-04T07:00:00+00:00", "who": "sam", "why": "a lost broker"}]
-ANSWERS = {f"{service}/retelling": [] for service in STEPS} | {f"POST {service}/retelling": LEFT for service in STEPS}
+ANSWERS = {f"{service}/retelling": [] for service in PEERS} | {f"POST {service}/retelling": LEFT for service in PEERS}
 
 
 @pytest.fixture
@@ -23,7 +23,7 @@ async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncItera
 async def test_an_operator_has_every_service_tell_again_and_says_why(site: Web) -> None:
     shown = await site.form(HERE, HERE, why="RabbitMQ lost its disk")
     assert shown.status_code == 303
-    assert [path for path, _ in site.posted] == [f"{service}/retelling" for service in STEPS]
+    assert [path for path, _ in site.posted] == [f"{service}/retelling" for service in PEERS]
     assert {said["why"] for _, said in site.posted} == {"RabbitMQ lost its disk"}
 
 

@@ -2,8 +2,11 @@
 
 from typing import Final
 
-from services.console.web.doing import ask_if
+from services.console.web.doing import (
+    fetch_optional_json,
+)
 from services.console.web.site import Visit
+from shared.contracts import accounts
 from shared.json_types import Json
 
 MOST_REFERENCES: Final = 5
@@ -26,7 +29,7 @@ async def decided_about(visit: Visit, one: Json) -> list[Json] | None:
     references = list(dict.fromkeys(item["sent"]["reference"] for item in one["items"]))[-MOST_REFERENCES:]
     found: list[Json] = []
     for subject in (*references, one["person_id"]):
-        made = await ask_if(visit, "outbound", "decisions", subject=subject)
+        made = await fetch_optional_json(visit, accounts.LIST_DECISIONS.at(visit.vpd), subject=subject)
         if made is None:
             return None
         mine = [each for each in made if each["decision"] in (*WORDS, "resend")]

@@ -4,9 +4,15 @@ from typing import Any, Final
 
 from starlette.responses import Response
 
-from services.console.web.doing import ask, ask_if, told
-from services.console.web.reads import RefusedError
+from services.console.web.doing import (
+    fetch_json,
+    fetch_optional_json,
+    told,
+)
 from services.console.web.site import PageError, Visit
+from shared.contracts import confirmations, outbound
+from shared.contracts.operation import AnyOperation
+from shared.network.service_client import RefusedError
 
 PAGE: Final = 50
 STATES: Final = ("open", "overdue", "confirmed", "rejected")
@@ -28,13 +34,13 @@ async def show_items(
     visit: Visit, asked: dict[str, str], status: int = 200, problem: Problem | None = None
 ) -> Response:
     """Show a page of items."""
-    params: dict[str, str | int] = {name: value for name, value in asked.items() if name != "state"}
+    params: dict[str, Any] = {name: value for name, value in asked.items() if name != "state"}
     if asked.get("state") == "overdue":
-        params["overdue"] = "true"
+        params["overdue"] = True
     elif "state" in asked:
         params["state"] = asked["state"]
     after = visit.asked("after")
-    found = await _paged(visit, "completions", limit=PAGE + 1, after=after, **params)
+    found = await _paged(visit, confirmations.LIST_ITEMS, limit=PAGE + 1, after=after, **params)
     shown = found[:PAGE]
     last = shown[-1]["sent"] if len(found) > PAGE else None
     return visit.page(
@@ -54,14 +60,14 @@ async def show_items(
 
 async def refused(visit: Visit) -> Response:
     """Show refusals by ESR's code, with plain words, what to do, and what follows by itself."""
-    found = await ask(visit, "confirmations", "completions", "refused")
+    found = await fetch_json(visit, confirmations.LIST_REFUSALS.at(visit.vpd))
     return visit.page("completions/refused.html", trust=visit.trust, refused=found)
 
 
 async def unmatched(visit: Visit) -> Response:
     """Show answers of ESR that fit nothing that was sent, or contradict others."""
     after = visit.asked("after")
-    found = await _paged(visit, "completions", "unmatched", after=after, limit=PAGE)
+    found = await _paged(visit, confirmations.LIST_ANOMALIES, after=after, limit=PAGE)
     return visit.page(
         "completions/unmatched.html", trust=visit.trust, odd=found["unmatched"], after=found["next"], paged=bool(after)
     )
@@ -78,8 +84,7 @@ async def more_cases(visit: Visit) -> Response:
 
 
 async def _cases(visit: Visit, person_id: str, key: str) -> Response:
-    params: dict[str, str | int] = {"person_id": person_id, "key": key, "limit": PAGE + 1}
-    found = await ask(visit, "outbound", "completion-cases", **params)
+    found = await fetch_json(visit, outbound.LIST_CASES.at(visit.vpd), person_id=person_id, key=key, limit=PAGE + 1)
     return visit.page(
         "completions/cases.html",
         trust=visit.trust,
@@ -92,7 +97,7 @@ async def _cases(visit: Visit, person_id: str, key: str) -> Response:
 async def files(visit: Visit) -> Response:
     """Show the completion files, newest first."""
     after = visit.asked("after")
-    found = await _paged(visit, "completions", "files", after=after, limit=PAGE)
+    found = await _paged(visit, confirmations.LIST_SENT_FILES, after=after, limit=PAGE)
     return visit.page(
         "completions/files.html", trust=visit.trust, files=found["files"], after=found["next"], paged=bool(after)
     )
@@ -108,10 +113,10 @@ async def show_file(
     visit: Visit, name: str, status: int = 200, problem: Problem | None = None, done: str = ""
 ) -> Response:
     """Show one completion file."""
-    found = await ask(visit, "confirmations", "completions", "files", file=name, limit=1)
+    found = await fetch_json(visit, confirmations.LIST_SENT_FILES.at(visit.vpd), file=name, limit=1)
     if not found["files"]:
         raise PageError(404, "No completion file of this name has been sent.")
-    first = await ask_if(visit, "confirmations", "completions", file=name, limit=PAGE)
+    first = await fetch_optional_json(visit, confirmations.LIST_ITEMS.at(visit.vpd), file=name, limit=PAGE)
     return visit.page(
         "completions/file.html",
         status,
@@ -123,8 +128,8 @@ async def show_file(
     )
 
 
-async def _paged(visit: Visit, *path: str, **params: str | int) -> Any:  # noqa: ANN401 - JSON
+async def _paged(visit: Visit, operation: AnyOperation, **params: object) -> Any:  # noqa: ANN401 - JSON
     try:
-        return await ask(visit, "confirmations", *path, **params)
+        return await fetch_json(visit, operation.at(visit.vpd), **params)
     except RefusedError:
         raise PageError(404, NO_PAGE) from None

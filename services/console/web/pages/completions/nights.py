@@ -7,12 +7,23 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.days import SAY_DAY, typed_day
-from services.console.web.doing import SAY_WHY, act, ask, ask_if, handles, told, why_of
+from services.console.web.doing import (
+    SAY_WHY,
+    act,
+    fetch_json,
+    fetch_optional,
+    fetch_optional_json,
+    handles,
+    told,
+    why_of,
+)
 from services.console.web.pages.completions import lists
 from services.console.web.pages.completions.life import decided_about, offers
-from services.console.web.reads import RefusedError
 from services.console.web.site import Page, PageError, Visit
+from shared.contracts import confirmations, outbound
+from shared.contracts.people import SEARCH_PEOPLE
 from shared.json_types import Json
+from shared.network.service_client import RefusedError
 
 NIGHTS: Final = timedelta(days=30)
 LIVES: Final = 50
@@ -39,13 +50,13 @@ async def overview(visit: Visit) -> Response:
 
 
 async def _overview(visit: Visit, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for the template
-    since = (visit.site.clock.today() - NIGHTS).isoformat()
-    nights = await ask(visit, "confirmations", "completions", "nights", since=since)
+    since = visit.site.clock.today() - NIGHTS
+    nights = await fetch_json(visit, confirmations.LIST_NIGHTS.at(visit.vpd), since=since)
     refused, unmatched, late, cases = await asyncio.gather(
-        ask_if(visit, "confirmations", "completions", "refused"),
-        ask_if(visit, "confirmations", "completions", "unmatched", limit=COUNTED),
-        ask_if(visit, "confirmations", "completions", overdue="true", limit=COUNTED),
-        ask_if(visit, "outbound", "completion-cases", limit=COUNTED),
+        fetch_optional_json(visit, confirmations.LIST_REFUSALS.at(visit.vpd)),
+        fetch_optional_json(visit, confirmations.LIST_ANOMALIES.at(visit.vpd), limit=COUNTED),
+        fetch_optional_json(visit, confirmations.LIST_ITEMS.at(visit.vpd), overdue=True, limit=COUNTED),
+        fetch_optional_json(visit, outbound.LIST_CASES.at(visit.vpd), limit=COUNTED),
     )
     needs = {
         "refused": None if refused is None else sum(one.get("standing", one["number"]) for one in refused),
@@ -75,12 +86,12 @@ async def find_person(visit: Visit) -> Response:
 
 
 async def _person(visit: Visit, number: str, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for the template
-    people = await ask_if(visit, "people", "people", q=number)
-    ids = sorted({number, *(one["person_id"] for one in people or ())})[:MOST_PEOPLE]
+    people = await fetch_optional(visit, SEARCH_PEOPLE.at(visit.vpd), q=number)
+    ids = sorted({number, *(person.person_id for person in people or ())})[:MOST_PEOPLE]
     found: list[Json] = []
     more = False
     for person_id in ids:
-        page = await ask(visit, "confirmations", "completions", "ledger", person_id=person_id, limit=LIVES)
+        page = await fetch_json(visit, confirmations.GET_LEDGER.at(visit.vpd), person_id=person_id, limit=LIVES)
         found += page["completions"]
         more = more or bool(page["next"])
     handle, seen = await handles(visit), {one["person_id"] for one in found} or {number}
@@ -97,7 +108,7 @@ async def life(visit: Visit) -> Response:
 
 async def _life(visit: Visit, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for the template
     reference = str(visit.request.path_params.get("reference") or told(visit, "reference"))
-    page = await ask(visit, "confirmations", "completions", "ledger", reference=reference, limit=LIVES)
+    page = await fetch_json(visit, confirmations.GET_LEDGER.at(visit.vpd), reference=reference, limit=LIVES)
     if not page["completions"]:
         raise PageError(404, "Nothing was sent under this reference.")
     return await _lives(visit, page["completions"], status, reference=reference, **said)
@@ -136,7 +147,9 @@ async def _find_fault_columns(visit: Visit, completions: list[Json]) -> dict[tup
     """Return the column that makes a completion unsendable, by person and key. Only ``outbound`` knows it."""
     columns: dict[tuple[str, str], str] = {}
     for person_id in {completion["person_id"] for completion in completions if completion["withheld"]}:
-        cases = await ask_if(visit, "outbound", "completion-cases", person_id=person_id, key="", limit=LIVES)
+        cases = await fetch_optional_json(
+            visit, outbound.LIST_CASES.at(visit.vpd), person_id=person_id, key="", limit=LIVES
+        )
         columns |= {(case["person_id"], case["key"]): case.get("column", "") for case in cases or ()}
     return columns
 
@@ -153,13 +166,9 @@ async def decide(visit: Visit) -> Response:
         return await _again(visit, named, 422, (f"{place}-decision", "Choose what to do"))
     if not why:
         return await _again(visit, named, 422, (f"{place}-why", SAY_WHY))
-    subject = named.get("reference") or named.get("file") or named.get("code") or ""
-    if not subject:
-        subject = (await handles(visit))(named.get("person_id", ""))
-    said = {"decision": decision, "why": why, **named}
+    fields: dict[str, Any] = {"decision": decision, **named}
     try:
-        deed = f"completions: {decision}"
-        await act(visit, "outbound", "completion-decisions", deed=deed, subject=subject, said=said)
+        await act(visit, outbound.DECIDE_COMPLETION.at(visit.vpd), who=visit.caller.who, why=why, **fields)
     except RefusedError as error:
         return await _again(visit, named, 409, (f"{place}-why", error.sentence))
     if "person_id" in named:
@@ -194,13 +203,11 @@ async def write(visit: Visit) -> Response:
         return await _overview(visit, 422, problem=("write-day", f"{SAY_DAY}, or leave it empty"))
     if not why:
         return await _overview(visit, 422, problem=("write-why", SAY_WHY))
-    said = {"why": why} | ({"day": day.isoformat()} if day else {})
-    subject = said.get("day", "now")
     try:
-        done = await act(visit, "outbound", "completion-files", deed="completions: write", subject=subject, said=said)
+        done = await act(visit, outbound.WRITE_COMPLETION_FILE.at(visit.vpd), who=visit.caller.who, why=why, day=day)
     except RefusedError as error:
         return await _overview(visit, 409, problem=("write-why", error.sentence))
-    left = "write" if done["completions"] else "nothing"
+    left = "write" if done.completions else "nothing"
     return RedirectResponse(visit.path("completions", done=left), 303)
 
 

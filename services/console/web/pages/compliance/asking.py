@@ -5,9 +5,12 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from services.console.web.days import SAY_DAY, typed_day
-from services.console.web.doing import number_of
-from services.console.web.reads import ReadError
+from services.console.web.doing import (
+    fetch_optional_json,
+    number_of,
+)
 from services.console.web.site import PageError, Visit
+from shared.contracts.operation import AnyOperation
 from shared.cstf import SUBJECTS
 
 BY: Final = {"subject": "Subject", "organisation": "Organisation", "staff-group": "Staff group"}
@@ -94,12 +97,9 @@ def narrowed(asked: Asked, names: Mapping[str, str]) -> list[tuple[str, str]]:
     ]
 
 
-async def ask(visit: Visit, *path: str, **params: str) -> dict[str, Any]:
+async def ask(visit: Visit, operation: AnyOperation, **params: object) -> dict[str, Any]:
     """Return what the service says. Raises PageError."""
-    try:
-        said = await visit.site.reads.get("competency", visit.vpd, *path, **params)
-    except ReadError:
-        said = None
+    said = await fetch_optional_json(visit, operation.at(visit.vpd), **params)
     if said is None:
         raise PageError(503, "The service that knows who has learnt what does not answer. Try again in a moment.")
     return dict(said)

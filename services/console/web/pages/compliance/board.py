@@ -6,6 +6,9 @@ from typing import Any, Final
 
 from starlette.responses import Response
 
+from services.console.web.doing import (
+    fetch_optional_json,
+)
 from services.console.web.pages.compliance import people
 from services.console.web.pages.compliance.asking import (
     BY,
@@ -17,9 +20,9 @@ from services.console.web.pages.compliance.asking import (
     narrowed,
 )
 from services.console.web.pages.compliance.plot import change, plot
-from services.console.web.reads import ReadError
 from services.console.web.sheets import Form, table_file
 from services.console.web.site import Page, Visit
+from shared.contracts import compliance
 from shared.json_types import Json
 from shared.spreadsheets import Sheet
 
@@ -38,7 +41,7 @@ async def show(visit: Visit) -> Response:
     """Show how far people hold what is required, for each subject, organisation or staff group."""
     asked, problem = asked_of(visit.asked)
     figures, months, names = await asyncio.gather(
-        ask(visit, "compliance", by=asked.by, **asked.params), _trend(visit, asked), _names(visit, asked)
+        ask(visit, compliance.GET_STATISTICS, by=asked.by, **asked.params), _trend(visit, asked), _names(visit, asked)
     )
     target = visit.trust.compliance.target_percent
     rows = [_bar(row, asked) for row in figures["rows"]]
@@ -69,7 +72,7 @@ async def download(visit: Visit) -> Response:
     asked, problem = asked_of(visit.asked)
     if problem:
         return await show(visit)
-    figures = await ask(visit, "compliance", by=asked.by, **asked.params)
+    figures = await ask(visit, compliance.GET_STATISTICS, by=asked.by, **asked.params)
     rows = sorted(figures["rows"], key=lambda row: (row["percent"], row["name"].casefold()))
     total = [figures["total"] | {"key": "", "name": "In all"}] if figures["total"] else []
     cells = [[row["name"] or "None", *(row[name] for name in COLUMNS)] for row in (*rows, *total)]
@@ -90,10 +93,8 @@ def _bar(row: Mapping[str, Any], asked: Asked) -> Json:
 
 async def _trend(visit: Visit, asked: Asked) -> list[Json]:
     """Return the months; the figures are shown without them where they cannot be told."""
-    try:
-        said = await visit.site.reads.get("competency", visit.vpd, "compliance", "trend", **asked.params)
-    except ReadError:
-        return []
+    filters: dict[str, Any] = asked.params
+    said = await fetch_optional_json(visit, compliance.GET_TREND.at(visit.vpd), **filters)
     return list(said["months"]) if said else []
 
 
@@ -101,7 +102,7 @@ async def _names(visit: Visit, asked: Asked) -> dict[str, str]:
     """Return what the organisation is called that figures are narrowed down to."""
     if not asked.params.get("organisation"):
         return {}
-    found = await ask(visit, "compliance", by="organisation", **asked.params)
+    found = await ask(visit, compliance.GET_STATISTICS, by="organisation", **asked.params)
     return {"organisation": next((row["name"] for row in found["rows"]), "")}
 
 

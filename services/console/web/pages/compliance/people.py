@@ -17,6 +17,7 @@ from services.console.web.pages.compliance.asking import (
 )
 from services.console.web.sheets import Form, table_file
 from services.console.web.site import Visit
+from shared.contracts import compliance
 from shared.spreadsheets import Sheet
 
 MOST_OF_ALL: Final = 1_000_000
@@ -49,9 +50,7 @@ async def names(visit: Visit) -> Response:
     await visit.site.sessions.write_down(visit.vpd, visit.caller.who, deed, subject=about, why=why)
     if form is None:
         return await _page(visit, asked, None, named=True)
-    said = await ask(
-        visit, "compliance", "people", status=asked.status, reveal="true", limit=str(MOST_OF_ALL), **asked.params
-    )
+    said = await ask(visit, compliance.LIST_PEOPLE, status=asked.status, reveal=True, limit=MOST_OF_ALL, **asked.params)
     rows = [[_cell(name, row[name]) for name in COLUMNS] for row in said["rows"]]
     table = Sheet(f"{CHOICES[asked.status][:18]} {said['day']}", list(COLUMNS.values()), rows)
     return table_file(f"compliance-{visit.vpd}-{asked.status}-{said['day']}", form, table)
@@ -64,8 +63,8 @@ def _cell(name: str, value: Any) -> Any:  # noqa: ANN401 - a cell
 
 
 async def _page(visit: Visit, asked: Asked, problem: tuple[str, str] | None, *, named: bool = False) -> Response:
-    limit, reveal = str(min(asked.page * PAGE, MOST)), "true" if named else "false"
-    said = await ask(visit, "compliance", "people", status=asked.status, reveal=reveal, limit=limit, **asked.params)
+    limit = min(asked.page * PAGE, MOST)
+    said = await ask(visit, compliance.LIST_PEOPLE, status=asked.status, reveal=named, limit=limit, **asked.params)
     first = (asked.page - 1) * PAGE
     called = {"organisation": next((row["organisation"] for row in said["rows"]), "")}
     return visit.page(

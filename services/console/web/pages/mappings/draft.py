@@ -4,15 +4,23 @@ from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.doing import SAY_WHY, act, ask, number_of, told, why_of
+from services.console.web.doing import (
+    SAY_WHY,
+    act,
+    fetch_json,
+    number_of,
+    told,
+    why_of,
+)
 from services.console.web.pages.mappings.lines import DIRECTIONS, EXPIRIES, FIELDS, form_of, read_form, seal, with_row
 from services.console.web.pages.mappings.naming import Names, names
-from services.console.web.reads import RefusedError
 from services.console.web.site import PageError, Visit
 from services.console.web.uploads import LONGEST
 from shared.config.mappings import Row, as_json, as_yaml, from_json, from_yaml
+from shared.contracts import mappings
 from shared.errors import DecisionError
 from shared.json_types import Json
+from shared.network.service_client import RefusedError
 
 CHANGED: Final = "Somebody changed the mappings meanwhile. Look at them again, then decide"
 NEW: Final = "new"
@@ -20,7 +28,7 @@ NEW: Final = "new"
 
 async def current(visit: Visit) -> tuple[Json, int]:
     """Return the draft's content and number; where there is none, what is in force and 0."""
-    shown = await ask(visit, "competency", "mappings")
+    shown = await fetch_json(visit, mappings.GET_MAPPINGS.at(visit.vpd))
     if shown["draft"]:
         return shown["draft"]["content"], int(shown["draft"]["version"])
     return shown["in_force"], 0
@@ -104,8 +112,7 @@ async def write(visit: Visit) -> Response:
 
 async def keep(visit: Visit, content: Json, why: str) -> None:
     """Make this the draft's content. Raises RefusedError."""
-    said = {"why": why, "content": content}
-    await act(visit, "competency", "mappings", "draft", deed="mappings: draft", subject="draft", said=said)
+    await act(visit, mappings.SAVE_DRAFT.at(visit.vpd), who=visit.caller.who, why=why, content=content)
 
 
 def _row(visit: Visit, content: Json) -> tuple[int, Row | None]:

@@ -5,8 +5,11 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from services.console.web.doing import ask_if
+from services.console.web.doing import (
+    fetch_optional_json,
+)
 from services.console.web.site import Visit
+from shared.contracts import mappings
 from shared.json_types import Json
 
 Choice = tuple[str, str]
@@ -66,7 +69,8 @@ def period(said: str) -> str:
 async def names(visit: Visit) -> Names:
     """Ask what everything is called; a page does without where it is not told."""
     defined, proposal = await asyncio.gather(
-        ask_if(visit, "competency", "mappings", "definitions"), ask_if(visit, "competency", "mappings", "proposal")
+        fetch_optional_json(visit, mappings.LIST_DEFINITIONS.at(visit.vpd)),
+        fetch_optional_json(visit, mappings.GET_PROPOSAL.at(visit.vpd)),
     )
     return Names(
         {one["competence_id"]: one["competence"] for one in defined or ()},

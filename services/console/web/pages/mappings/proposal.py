@@ -5,14 +5,20 @@ from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.doing import SAY_WHY, ask, told, why_of
+from services.console.web.doing import (
+    SAY_WHY,
+    fetch_json,
+    told,
+    why_of,
+)
 from services.console.web.pages.mappings.draft import CHANGED, current, keep
 from services.console.web.pages.mappings.lines import seal
 from services.console.web.pages.mappings.naming import Choice, choices
-from services.console.web.reads import RefusedError
 from services.console.web.site import Visit
 from shared.config.mappings import Row, as_json, from_json
+from shared.contracts import mappings
 from shared.json_types import Json
+from shared.network.service_client import RefusedError
 
 Problem = tuple[str, str]
 REASON: Final = "Chosen from the proposal by subject, level and period"
@@ -25,7 +31,7 @@ async def show(visit: Visit) -> Response:
 
 async def take(visit: Visit) -> Response:
     """Put what is ticked into the draft, and go on to whom it would change."""
-    proposal = await ask(visit, "competency", "mappings", "proposal")
+    proposal = await fetch_json(visit, mappings.GET_PROPOSAL.at(visit.vpd))
     content, _ = await current(visit)
     rows = _rows(proposal, visit.form)
     chosen = [one for one in rows if one["ticked"]]
@@ -47,7 +53,7 @@ async def take(visit: Visit) -> Response:
 
 
 async def _page(visit: Visit, status: int = 200, problem: Problem | None = None) -> Response:
-    proposal = await ask(visit, "competency", "mappings", "proposal")
+    proposal = await fetch_json(visit, mappings.GET_PROPOSAL.at(visit.vpd))
     content, number = await current(visit)
     rows = _rows(proposal, visit.form)
     return visit.page(

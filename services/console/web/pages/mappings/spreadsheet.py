@@ -6,15 +6,22 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web import uploads
-from services.console.web.doing import LONGEST_WHY, SAY_WHY, ask, told, why_of
+from services.console.web.doing import (
+    LONGEST_WHY,
+    SAY_WHY,
+    fetch_json,
+    told,
+    why_of,
+)
 from services.console.web.pages.mappings import sheet
 from services.console.web.pages.mappings.draft import CHANGED, current, keep
 from services.console.web.pages.mappings.lines import seal
 from services.console.web.pages.mappings.naming import choices, names
-from services.console.web.reads import RefusedError
 from services.console.web.sheets import Form, table_file
 from services.console.web.site import Visit
 from shared.config.mappings import as_json, from_json
+from shared.contracts.mappings import GET_PROPOSAL
+from shared.network.service_client import RefusedError
 from shared.spreadsheets import Sheet
 
 MAX_NOTE_CHARACTERS: Final = 500
@@ -34,7 +41,7 @@ async def _page(visit: Visit, status: int = 200, problem: tuple[str, str] | None
 async def download(visit: Visit) -> Response:
     """Send the draft, or what is in force, and the proposal for what has no mapping yet."""
     content, _ = await current(visit)
-    proposal, called = await ask(visit, "competency", "mappings", "proposal"), await names(visit)
+    proposal, called = await fetch_json(visit, GET_PROPOSAL.at(visit.vpd)), await names(visit)
     there = [[words] for _, words in choices(proposal["certifications"])]
     lists: dict[str, Any] = {
         sheet.DIRECTION: list(sheet.DIRECTIONS.values()),

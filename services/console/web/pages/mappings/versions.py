@@ -6,17 +6,27 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.days import SAY_DAY, typed_day
-from services.console.web.doing import SAY_WHY, act, ask, ask_if, told, why_of
+from services.console.web.doing import (
+    SAY_WHY,
+    act,
+    audit_as,
+    fetch_json,
+    fetch_optional_json,
+    told,
+    why_of,
+)
 from services.console.web.pages.mappings import draft as mapping_edit
 from services.console.web.pages.mappings import proposal, spreadsheet
 from services.console.web.pages.mappings.draft import CHANGED, current, keep
 from services.console.web.pages.mappings.effects import sentence
 from services.console.web.pages.mappings.lines import rest_of, rows_of, seal
 from services.console.web.pages.mappings.naming import names
-from services.console.web.reads import RefusedError
 from services.console.web.site import Page, PageError, Visit
 from shared.config.mappings import Row, as_yaml, from_json
+from shared.contracts import mappings
+from shared.contracts.operation import AnyOperation
 from shared.json_types import Json
+from shared.network.service_client import RefusedError
 
 SHOWN: Final = 20
 SAMPLE: Final = 3
@@ -34,10 +44,10 @@ async def overview(visit: Visit) -> Response:
 
 
 async def _overview(visit: Visit, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for the template
-    shown = await ask(visit, "competency", "mappings")
+    shown = await fetch_json(visit, mappings.GET_MAPPINGS.at(visit.vpd))
     missing, history, called = await asyncio.gather(
-        ask_if(visit, "competency", "mappings", "missing"),
-        ask_if(visit, "competency", "mappings", "history"),
+        fetch_optional_json(visit, mappings.LIST_UNMAPPED.at(visit.vpd)),
+        fetch_optional_json(visit, mappings.LIST_HISTORY.at(visit.vpd)),
         names(visit),
     )
     about = {"problem": None, "done": ""} | said
@@ -103,11 +113,11 @@ async def draft(visit: Visit) -> Response:
 
 
 async def _draft(visit: Visit, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for the template
-    shown = await ask(visit, "competency", "mappings")
+    shown = await fetch_json(visit, mappings.GET_MAPPINGS.at(visit.vpd))
     if shown["draft"] is None:
         raise PageError(404, "There is no draft of the mappings. It may have been applied or thrown away.")
     content = shown["draft"]["content"]
-    check, called = await asyncio.gather(ask_if(visit, "competency", "mappings", "check"), names(visit))
+    check, called = await asyncio.gather(fetch_optional_json(visit, mappings.CHECK_DRAFT.at(visit.vpd)), names(visit))
     about = {"problem": None, "done": ""} | said
     return visit.page(
         "mappings/draft.html",
@@ -127,11 +137,11 @@ async def _draft(visit: Visit, status: int = 200, **said: Any) -> Response:  # n
 async def preview(visit: Visit) -> Response:
     """Show whom applying the draft would change, and how."""
     try:
-        found = await ask(visit, "competency", "mappings", "preview", limit=SAMPLE)
+        found = await fetch_json(visit, mappings.PREVIEW_DRAFT.at(visit.vpd), limit=SAMPLE)
     except RefusedError as error:
         raise PageError(404, error.sentence) from None
     (content, _), check, called = await asyncio.gather(
-        current(visit), ask_if(visit, "competency", "mappings", "check"), names(visit)
+        current(visit), fetch_optional_json(visit, mappings.CHECK_DRAFT.at(visit.vpd)), names(visit)
     )
     return visit.page(
         "mappings/preview.html",
@@ -149,7 +159,7 @@ async def version(visit: Visit) -> Response:
     """Show what one version says."""
     number = str(visit.request.path_params["version"])
     try:
-        content = await ask(visit, "competency", "mappings", "versions", number)
+        content = await fetch_json(visit, mappings.GET_VERSION.at(visit.vpd, number))
     except RefusedError as error:
         raise PageError(404, error.sentence) from None
     rest = as_yaml(rest_of(content))
@@ -162,7 +172,7 @@ async def download(visit: Visit) -> Response:
     number = visit.asked("version")
     try:
         if number:
-            content = await ask(visit, "competency", "mappings", "versions", number)
+            content = await fetch_json(visit, mappings.GET_VERSION.at(visit.vpd, number))
         else:
             content = (await current(visit))[0]
     except RefusedError as error:
@@ -201,16 +211,24 @@ async def undo(visit: Visit) -> Response:
     why, seen = why_of(visit), told(visit, "seen", 20)
     if not why:
         return await _overview(visit, 422, problem=("undo-why", SAY_WHY))
-    shown = await ask(visit, "competency", "mappings")
+    shown = await fetch_json(visit, mappings.GET_MAPPINGS.at(visit.vpd))
     stands = str((shown["later"] or shown)["version"])
     if stands != seen:
         return await _overview(visit, 409, problem=("undo-why", "Another version is in force by now. Look again"))
     return await _do(visit, "undo", {"why": why}, f"version {stands}", _overview, "undo-why")
 
 
+_ACTIONS: Final[dict[str, AnyOperation]] = {
+    "apply": mappings.APPLY_DRAFT,
+    "discard": mappings.DISCARD_DRAFT,
+    "undo": mappings.UNDO_VERSION,
+}
+
+
 async def _do(visit: Visit, action: str, said: Json, subject: str, page: Any, place: str) -> Response:  # noqa: ANN401 - a page
+    operation = audit_as(_ACTIONS[action].at(visit.vpd), f"mappings: {action}", subject)
     try:
-        await act(visit, "competency", "mappings", action, deed=f"mappings: {action}", subject=subject, said=said)
+        await act(visit, operation, who=visit.caller.who, **said)
     except RefusedError as error:
         return await _again(visit, page, (place, error.sentence))
     return RedirectResponse(visit.path("mappings", done=action), 303)

@@ -14,11 +14,15 @@ from services.console.needs.asking import PAGES as SEEN_TO
 from services.console.needs.asking import rank
 from services.console.needs.past import Night
 from services.console.web.access.rights import Right
+from services.console.web.doing import (
+    fetch_optional_json,
+)
 from services.console.web.night import Said, came_on, night, place_of, worst
-from services.console.web.reads import ReadError
 from services.console.web.site import PageError, Visit
 from shared.attention.matters import URGENT, Matter
 from shared.config import TrustConfig
+from shared.contracts import accounts, confirmations, ingest
+from shared.network.service_client import ServiceError
 
 PAGE: Final = 200
 """Files that are asked for at once: in most trusts those of weeks."""
@@ -89,21 +93,21 @@ async def tonight(visit: Visit) -> Response:
 
 async def _read_nights(visit: Visit, trusts: Sequence[TrustConfig]) -> dict[str, list[Night]]:
     vpds = [trust.vpd for trust in trusts]
-    feed_days = await past.fetch_feed_days(visit.site.reads, vpds)
+    feed_days = await past.fetch_feed_days(visit.site.client, vpds)
     async with visit.site.work.reading() as connection:
         return await past.nights(connection, vpds, feed_days, visit.site.clock.now())
 
 
 async def _said(visit: Visit) -> Said:
-    since = (visit.site.clock.today() - timedelta(days=7)).isoformat()
+    since = visit.site.clock.today() - timedelta(days=7)
     needs, files, nights, refused, guards, matches, site = await asyncio.gather(
         visit.site.needs([visit.trust]),
         _files(visit),
-        _ask(visit, "confirmations", "completions", "nights", since=since),
-        _ask(visit, "confirmations", "completions", "refused"),
-        _ask(visit, "outbound", "guards"),
-        _ask(visit, "outbound", "matches"),
-        _ask(visit, "outbound", "site"),
+        fetch_optional_json(visit, confirmations.LIST_NIGHTS.at(visit.vpd), since=since),
+        fetch_optional_json(visit, confirmations.LIST_REFUSALS.at(visit.vpd)),
+        fetch_optional_json(visit, accounts.LIST_GUARD_DAYS.at(visit.vpd)),
+        fetch_optional_json(visit, accounts.LIST_MATCHES.at(visit.vpd)),
+        fetch_optional_json(visit, accounts.GET_LMS_STATUS.at(visit.vpd)),
     )
     async with visit.site.reader.trust(visit.vpd) as connection:
         letters, uncounted = await grouping.by_code(connection, visit.vpd)
@@ -128,10 +132,10 @@ async def _files(visit: Visit) -> list[dict[str, Any]] | None:
     """Return the files of the last days in which any came, and what is not settled; None: nobody can tell."""
     try:
         found = await _newest(visit)
-        open_ = await visit.site.reads.get("ingest", visit.vpd, "files", unsettled="true", limit=MOST)
-    except ReadError:
+        open_ = await visit.site.client.call(ingest.LIST_FILES.at(visit.vpd), unsettled=True, limit=MOST)
+    except ServiceError:
         return None
-    kept = {(one["name"], one["sha256"]): one for one in (*open_, *found)}
+    kept = {(one["name"], one["sha256"]): one for one in (*(file.to_json() for file in open_), *found)}
     return list(kept.values())
 
 
@@ -139,16 +143,9 @@ async def _newest(visit: Visit) -> list[dict[str, Any]]:
     found: list[dict[str, Any]] = []
     while len(found) < MOST:
         after = place_of(found[-1]) if found else ""
-        more = await visit.site.reads.get("ingest", visit.vpd, "files", limit=PAGE, after=after, requests="false")
+        page = await visit.site.client.call(ingest.LIST_FILES.at(visit.vpd), limit=PAGE, after=after, requests=False)
+        more = [file.to_json() for file in page]
         found += more
         if len(more) < PAGE or came_on(more[-1]) < came_on(found[0]) - DAYS:
             break
     return found
-
-
-async def _ask(visit: Visit, service: str, *path: str, **params: str) -> Any:  # noqa: ANN401 - JSON
-    """Ask a service; None when it cannot be asked, so that one that is away leaves the rest of the page as it is."""
-    try:
-        return await visit.site.reads.get(service, visit.vpd, *path, **params)
-    except ReadError:
-        return None
