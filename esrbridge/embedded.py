@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
+import httpx2
 from sqlalchemy.engine import make_url
 from sqlalchemy.ext.asyncio import AsyncEngine
 
@@ -41,6 +42,7 @@ from shared.messaging.memory import Chaos, MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
 from shared.service.component import Component, Context, Job
+from shared.service.in_process import connect_in_process
 
 __all__ = ["STATE", "Bridge", "OnProgress", "archive_of", "as_role", "open_bridge"]
 
@@ -198,6 +200,10 @@ async def open_bridge(
 
             broker = MemoryBroker(chaos=chaos, tap=count)
             await broker.start()
+
+            def connect_peer(name: str) -> httpx2.AsyncClient:
+                return connect_in_process(components[name], readers[name], config.trusts)
+
             contexts = {
                 name: Context(
                     config=config,
@@ -208,10 +214,11 @@ async def open_bridge(
                     files=folder,
                     archive=archive_of(folder),
                     embedded=True,
+                    peers=connect_peer,
                 )
                 for name, engine in engines.items()
             }
-            components = {
+            components: dict[str, Component] = {
                 "ingest": ingest.build(contexts["ingest"]),
                 "people": people.build(contexts["people"]),
                 "competency": competency.build(contexts["competency"]),
@@ -219,7 +226,7 @@ async def open_bridge(
                 "confirmations": confirmations.build(contexts["confirmations"]),
                 "console": console.build(contexts["console"]),
             }
-            readers = {name: context.reader for name, context in contexts.items()}
+            readers: dict[str, Reader] = {name: context.reader for name, context in contexts.items()}
             bridge = Bridge(config, folder, broker, components, readers, events)
             stack.push_async_callback(components["outbound"].leave)
             await bridge.recover()

@@ -1,12 +1,54 @@
-"""The typed client for a folder's embedded bridge."""
+"""The typed client for a folder's services, which it calls in this process."""
 
-from esrbridge.embedded import Bridge
-from shared.network.service_client import ServiceClient
+from __future__ import annotations
+
+from functools import cache
+from importlib import import_module
+from typing import TYPE_CHECKING
+
+import httpx2
+
+from esrbridge.folder import archive_of
+from esrbridge.tables import Tables
+from shared.messaging.memory import MemoryBroker
+from shared.network.service_client import Connect, ServiceClient
+from shared.service.component import Build, Component, Context
 from shared.service.in_process import connect_in_process
 
+if TYPE_CHECKING:  # imports every service
+    from esrbridge.embedded import Bridge
 
-def create_local_client(bridge: Bridge, who: str = "") -> ServiceClient:
-    """Return a client that calls the bridge's services in this process. A service's routes are built on first use."""
-    return ServiceClient(
-        lambda name: connect_in_process(bridge.components[name], bridge.readers[name], bridge.config.trusts), who
+
+def create_local_client(source: Bridge | Tables, who: str = "") -> ServiceClient:
+    """Return a client for an open bridge, or for a folder's tables. A service is built when it is first called."""
+
+    @cache
+    def connect(name: str) -> httpx2.AsyncClient:
+        component = _build_service(source, name, connect) if isinstance(source, Tables) else source.components[name]
+        if name == "console":
+            from esrbridge.targets.reveal import add_reveal_routes  # noqa: PLC0415 - imports the console
+
+            component = add_reveal_routes(component, source.readers[name], source.config)
+        return connect_in_process(component, source.readers[name], source.config.trusts)
+
+    return ServiceClient(connect, who)
+
+
+def _build_service(tables: Tables, name: str, peers: Connect) -> Component:
+    """Build a service for its routes only. Its consumers and jobs never run."""
+    build: Build = import_module(f"services.{name}.main").build
+    # Nobody signs in or presents a token here, so a read must not fail because those secrets are unreadable.
+    console = tables.config.console.model_copy(update={"sign_in": None, "tokens": ()})
+    return build(
+        Context(
+            config=tables.config.model_copy(update={"console": console}),
+            work=tables.work(name),
+            broker=MemoryBroker(),
+            clock=tables.clock,
+            reader=tables.readers[name],
+            files=tables.folder,
+            archive=archive_of(tables.folder),
+            embedded=True,
+            peers=peers,
+        )
     )

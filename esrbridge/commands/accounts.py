@@ -1,15 +1,11 @@
 """``esrbridge accounts``: accounts in the LMS, of a one-shot folder or of a running ``outbound`` reached by its URL."""
 
-from datetime import datetime
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, answer
+from esrbridge.commands.options import Now, Trust, Why, answer, create_target
 from shared.choices import MOST_ROWS
-
-if TYPE_CHECKING:
-    from esrbridge.targets.accounts import Accounts
 
 app = typer.Typer(no_args_is_help=True, help="Show accounts, decide whose account is whose, release suspensions.")
 
@@ -17,16 +13,12 @@ Where = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-sh
 Person = Annotated[str, typer.Argument(help="ESR's person ID.")]
 
 
-def _at(target: str, trust: str, now: datetime | None = None) -> "Accounts":
-    from esrbridge.targets.accounts import Accounts
-
-    return Accounts(target, trust, now)
-
-
 @app.command()
 def show(target: Where, person: Person, trust: Trust = "") -> None:
     """Show how a person's account stands: keys, states and codes."""
-    answer(_at(target, trust).show(person))
+    from shared.contracts import accounts as contract
+
+    answer(create_target(target, trust).read(contract.GET_ACCOUNT.at(person)))
 
 
 @app.command()
@@ -40,7 +32,9 @@ def waiting(
     ] = False,
 ) -> None:
     """List people whose account is not made yet, or was refused, with the code why."""
-    answer(_at(target, trust).waiting(after, limit, warnings=warnings))
+    from shared.contracts import accounts as contract
+
+    answer(create_target(target, trust).read(contract.LIST_ACCOUNTS, after=after, limit=limit, warnings=warnings))
 
 
 @app.command()
@@ -50,7 +44,9 @@ def matches(
     reveal: Annotated[bool, typer.Option("--reveal", help="Show personal values instead of hiding them.")] = False,
 ) -> None:
     """List people who may have an account already, with the accounts that may be theirs."""
-    answer(_at(target, trust).matches(reveal=reveal))
+    from shared.contracts import accounts as contract
+
+    answer(create_target(target, trust).read(contract.LIST_MATCHES, reveal=reveal))
 
 
 @app.command()
@@ -63,19 +59,28 @@ def link(
     now: Now = None,
 ) -> None:
     """Say that an account is this person's."""
-    answer(_at(target, trust, now).decide(person, "link", why, lms_id))
+    from shared.contracts import accounts as contract
+
+    bridge = create_target(target, trust, now)
+    answer(bridge.act(contract.DECIDE_MATCH.at(person), who=bridge.who, why=why, decision="link", lms_id=lms_id))
 
 
 @app.command()
 def new(target: Where, person: Person, why: Why, trust: Trust = "", now: Now = None) -> None:
     """Say that none of the accounts is this person's; they get one of their own."""
-    answer(_at(target, trust, now).decide(person, "new", why))
+    from shared.contracts import accounts as contract
+
+    bridge = create_target(target, trust, now)
+    answer(bridge.act(contract.DECIDE_MATCH.at(person), who=bridge.who, why=why, decision="new"))
 
 
 @app.command()
 def undo(target: Where, person: Person, why: Why, trust: Trust = "", now: Now = None) -> None:
     """Take back a link: the account gets its former idnumber, and the question is open again."""
-    answer(_at(target, trust, now).decide(person, "undo", why))
+    from shared.contracts import accounts as contract
+
+    bridge = create_target(target, trust, now)
+    answer(bridge.act(contract.DECIDE_MATCH.at(person), who=bridge.who, why=why, decision="undo"))
 
 
 @app.command()
@@ -87,13 +92,17 @@ def decisions(
     limit: Annotated[int, typer.Option("--limit", min=1, max=MOST_ROWS, help="How many.")] = MOST_ROWS,
 ) -> None:
     """List what rules and operators decided, newest first."""
-    answer(_at(target, trust).decisions(subject, after, limit))
+    from shared.contracts import accounts as contract
+
+    answer(create_target(target, trust).read(contract.LIST_DECISIONS, subject=subject, after=after, limit=limit))
 
 
 @app.command()
 def guards(target: Where, trust: Trust = "") -> None:
     """List the days on which suspensions were held."""
-    answer(_at(target, trust).guards())
+    from shared.contracts import accounts as contract
+
+    answer(create_target(target, trust).read(contract.LIST_GUARD_DAYS))
 
 
 @app.command()
@@ -104,7 +113,9 @@ def held(
     now: Now = None,
 ) -> None:
     """Show the suspensions that wait now: how many, of how many open accounts, and the first of them."""
-    answer(_at(target, trust, now).held(limit))
+    from shared.contracts import accounts as contract
+
+    answer(create_target(target, trust, now).read(contract.GET_SUSPENSIONS, limit=limit))
 
 
 @app.command()
@@ -116,7 +127,10 @@ def refuse(
     now: Now = None,
 ) -> None:
     """Refuse held suspensions; they stay held until their cause is corrected."""
-    answer(_at(target, trust, now).let_go(expected, why, refuse=True))
+    from shared.contracts import accounts as contract
+
+    bridge = create_target(target, trust, now)
+    answer(bridge.act(contract.REFUSE_SUSPENSIONS, who=bridge.who, why=why, expected=expected))
 
 
 @app.command()
@@ -128,4 +142,7 @@ def release(
     now: Now = None,
 ) -> None:
     """Let held suspensions go."""
-    answer(_at(target, trust, now).let_go(expected, why, refuse=False))
+    from shared.contracts import accounts as contract
+
+    bridge = create_target(target, trust, now)
+    answer(bridge.act(contract.RELEASE_SUSPENSIONS, who=bridge.who, why=why, expected=expected))

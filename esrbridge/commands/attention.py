@@ -4,7 +4,8 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, answer
+from esrbridge.commands.options import Now, Trust, Why, answer, create_target, failing
+from shared.errors import DecisionError
 
 Where = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of console.")]
 
@@ -19,6 +20,18 @@ def acknowledge(
     now: Now = None,
 ) -> None:
     """Accept an issue as it is: it needs no attention until it gets worse."""
-    from esrbridge.targets.needs import Needs
+    from shared.attention.matters import What
+    from shared.contracts import console as contract
 
-    answer(Needs(target, trust, now).acknowledge(kind, code, why, undo=undo))
+    with failing():
+        if kind not in list(What):
+            raise DecisionError(f"there is no such kind of issue; the kinds are: {', '.join(What)}")
+    bridge, operation = (
+        create_target(target, trust, now),
+        contract.UNACKNOWLEDGE_ISSUE if undo else contract.ACKNOWLEDGE_ISSUE,
+    )
+    answer(
+        bridge.run_actions(
+            lambda session: session.fetch_json(operation, who=bridge.who, why=why, what=What(kind), code=code)
+        )
+    )

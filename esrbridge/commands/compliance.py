@@ -12,7 +12,7 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from esrbridge.commands.options import Now, Trust, awaited, failing, out
+from esrbridge.commands.options import Now, Trust, awaited, create_target, failing, out
 from shared.choices import MOST_PEOPLE, ComplianceBy, ComplianceStatus
 from shared.errors import ConfigurationError
 from shared.files import create_private_file
@@ -59,18 +59,24 @@ def compliance(
     now: Now = None,
 ) -> None:
     """Show how many people have the training required of them, or list who has it and who has not."""
-    from esrbridge.targets.compliance import Compliance
+    from shared.contracts import compliance as contract
 
     with failing():
         if form == "xlsx" and output is None:
             raise ConfigurationError("a sheet is written into a file: name it with --output")
-    where, on = Compliance(target, trust, now), day.date() if day else None
-    about = {"organisation": organisation, "staff_group": staff_group, "subject": subject}
-    said = awaited(
-        where.figures(by, on, **about) if list_ is None else where.people(list_, limit, reveal=reveal, day=on, **about)
-    )
+        bridge = create_target(target, trust, now)
+        filters: dict[str, Any] = {
+            "day": bridge.resolve_day(day),
+            "organisation": organisation,
+            "staff_group": staff_group,
+            "subject": subject,
+        }
+    if list_ is None:
+        report = awaited(bridge.read(contract.GET_STATISTICS, by=by, **filters))
+    else:
+        report = awaited(bridge.read(contract.LIST_PEOPLE, status=list_, limit=limit, reveal=reveal, **filters))
     with failing():
-        _tell(said, form, output)
+        _tell(report, form, output)
 
 
 def _tell(said: dict[str, Any], form: Format, output: Path | None) -> None:

@@ -6,23 +6,17 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 from rich.console import Console
 
-from esrbridge.commands.options import JsonOption, Now, Trust, Why, answer, awaited, out
+from esrbridge.commands.options import JsonOption, Now, Trust, Why, answer, awaited, create_target, out
 from shared.choices import MOST_ROWS, PAGE, FileStatus
 
 if TYPE_CHECKING:
-    from esrbridge.targets.files import Files
+    from esrbridge.targets.session import Session
 
 app = typer.Typer(no_args_is_help=True, help="List files, look up lines, let held files in, ask for full files.")
 
 Target = Annotated[str, typer.Argument(help="Folder of a one-shot bridge, or the URL of a running ingest.")]
 Name = Annotated[str, typer.Argument(help="The file's name.")]
 Sha = Annotated[str, typer.Option("--sha256", help="Checksum, or its beginning, of one of several files of a name.")]
-
-
-def _at(target: str, trust: str, now: datetime | None = None) -> "Files":
-    from esrbridge.targets.files import Files
-
-    return Files(target, trust, now)
 
 
 @app.command("list")
@@ -35,7 +29,9 @@ def list_(
     json_: JsonOption = False,
 ) -> None:
     """List files that came, the newest first, with their account."""
-    found, end = awaited(_at(target, trust).page(status, after, limit))
+    from shared.contracts import ingest as contract
+
+    found = awaited(create_target(target, trust).read(contract.LIST_FILES, status=status, after=after, limit=limit))
     if json_:
         out(found)
         return
@@ -44,59 +40,89 @@ def list_(
         said = ", ".join(f"{number} {group.replace('_', '-')}" for group, number in file["accounted"].items() if number)
         why = f"{file['code']}: {file['reason']}" if file["code"] else said
         screen.print(f"{file['name']}  {file['status']}  {file['records']} records  {why}")
-    if end:
-        screen.print(f"Older files, if there are any: --after '{end}'")
+    if len(found) == limit:
+        cursor = "~".join(found[-1][key] for key in ("received_at", "name", "sha256"))
+        screen.print(f"Older files, if there are any: --after '{cursor}'")
 
 
 @app.command()
 def show(target: Target, name: Name, trust: Trust = "") -> None:
     """Show one file: its account, its faults, its confirmations, and what may be done with it."""
-    answer(_at(target, trust).show(name))
+    from shared.contracts import ingest as contract
+
+    answer(create_target(target, trust).read(contract.GET_FILE.at(name)))
 
 
 @app.command()
 def line(target: Target, name: Name, number: Annotated[int, typer.Argument(min=1)], trust: Trust = "") -> None:
     """Show what became of one line of a file."""
-    answer(_at(target, trust).line(name, number))
+    from shared.contracts import ingest as contract
+
+    answer(create_target(target, trust).read(contract.GET_LINE.at(name, number)))
 
 
 @app.command()
 def release(target: Target, name: Name, why: Why, trust: Trust = "", sha256: Sha = "", now: Now = None) -> None:
     """Apply a held file in spite of the reason it is held for."""
-    answer(_at(target, trust, now).settle("release", name, why, sha256))
+    _decide(target, trust, now, "release", name, why, sha256)
 
 
 @app.command()
 def discard(target: Target, name: Name, why: Why, trust: Trust = "", sha256: Sha = "", now: Now = None) -> None:
     """Discard a held file; it is never applied."""
-    answer(_at(target, trust, now).settle("discard", name, why, sha256))
+    _decide(target, trust, now, "discard", name, why, sha256)
 
 
 @app.command()
 def recheck(target: Target, name: Name, why: Why, trust: Trust = "", sha256: Sha = "", now: Now = None) -> None:
     """Check a refused file again, for example after its profile was corrected."""
-    answer(_at(target, trust, now).settle("recheck", name, why, sha256))
+    _decide(target, trust, now, "recheck", name, why, sha256)
 
 
 @app.command()
 def request(target: Target, why: Why, trust: Trust = "", now: Now = None) -> None:
     """Ask ESR for a full file, timed so that it leaves neither gap nor overlap."""
-    answer(_at(target, trust, now).request(why))
+    from shared.contracts import ingest as contract
+
+    bridge = create_target(target, trust, now)
+    answer(bridge.act(contract.REQUEST_FULL_FILE, who=bridge.who, why=why))
 
 
 @app.command()
 def requests(target: Target, trust: Trust = "") -> None:
     """List the requests for full files."""
-    answer(_at(target, trust).requests())
+    from shared.contracts import ingest as contract
+
+    answer(create_target(target, trust).read(contract.LIST_FULL_FILE_REQUESTS))
 
 
 @app.command()
 def absent(target: Target, trust: Trust = "") -> None:
     """List the people whom a full file left out and no later file has brought back."""
-    answer(_at(target, trust).absent())
+    from shared.contracts import ingest as contract
+
+    answer(create_target(target, trust).read(contract.LIST_ABSENT_PEOPLE))
 
 
 @app.command()
 def alarms(target: Target, trust: Trust = "") -> None:
     """List files that came late, early or not at all, by the file calendar."""
-    answer(_at(target, trust).alarms())
+    from shared.contracts import ingest as contract
+
+    answer(create_target(target, trust).read(contract.LIST_ALARMS))
+
+
+def _decide(target: str, trust: str, now: datetime | None, action: str, name: str, why: str, sha256: str) -> None:
+    """Release, discard or recheck a file. A folder prints the file as it is once the work is done."""
+    from shared.contracts import ingest as contract
+
+    bridge = create_target(target, trust, now)
+
+    async def work(session: "Session") -> object:
+        result = await session.fetch_json(
+            contract.FILE_ACTIONS[action].at(name), who=bridge.who, why=why, sha256=sha256
+        )
+        await session.wait_until_idle()
+        return result if bridge.is_remote else await session.fetch_json(contract.GET_FILE.at(name))
+
+    answer(bridge.run_actions(work))

@@ -9,7 +9,7 @@ from typing import Annotated, Any, NoReturn
 import typer
 from rich.console import Console
 
-from esrbridge.commands.options import JsonOption, Now, awaited, failing, out
+from esrbridge.commands.options import JsonOption, Now, awaited, create_target, failing, out
 from esrbridge.exit_codes import ATTENTION, FINE
 from shared.choices import MOST_FAULTS
 
@@ -36,7 +36,7 @@ def status(
     now: Now = None,
 ) -> None:
     """Show where things stand and what needs somebody, without changing anything."""
-    from esrbridge.targets.remote import is_url
+    from esrbridge.targets.address import is_url
 
     if is_url(target):
         _tell_of_services(target, trust, json_=json_)
@@ -51,9 +51,15 @@ def status(
 
 
 def _tell_of_services(url: str, trust: str, *, json_: bool) -> NoReturn:
-    from esrbridge.targets.needs import Needs
+    from shared.contracts import console as contract
 
-    report = awaited(Needs(url, trust).report())
+    bridge = create_target(url, trust)
+    if trust:
+        trusts = {trust: awaited(bridge.read(contract.GET_ATTENTION))}
+    else:
+        trusts = awaited(bridge.read(contract.GET_ALL_ATTENTION))
+    needs_attention = any(issues["needs_somebody"] or issues["unread"] for issues in trusts.values())
+    report: dict[str, Any] = {"exit": ATTENTION if needs_attention else FINE, "trusts": trusts}
     if json_:
         out(report)
     else:

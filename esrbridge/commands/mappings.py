@@ -1,51 +1,55 @@
 """``esrbridge mappings``: what stands for what, in a one-shot folder or in a running ``competency`` by its URL."""
 
+from collections.abc import Callable
 from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, answer, awaited, failing, out
+from esrbridge.commands.options import Now, Trust, Why, answer, awaited, create_target, failing, out
 from esrbridge.exit_codes import ATTENTION, FINE
-from shared.errors import ConfigurationError
+from shared.errors import ConfigurationError, DecisionError
 
 if TYPE_CHECKING:
-    from esrbridge.targets.mappings import Mappings
+    from esrbridge.targets.session import Session
+    from shared.config.mappings import MappingSet, Row
 
 app = typer.Typer(no_args_is_help=True, help="Show, draft, check, preview, apply and undo mappings.")
 
 Where = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of competency.")]
 
 
-def _at(target: str, trust: str, now: datetime | None = None) -> "Mappings":
-    from esrbridge.targets.mappings import Mappings
-
-    return Mappings(target, trust, now)
-
-
 @app.command()
 def definitions(target: Where, trust: Trust = "") -> None:
     """List ESR's competence definitions, with subject and level."""
-    answer(_at(target, trust).definitions())
+    from shared.contracts import mappings as contract
+
+    answer(create_target(target, trust).read(contract.LIST_DEFINITIONS))
 
 
 @app.command()
 def certifications(target: Where, trust: Trust = "") -> None:
     """List the LMS's certifications, where it tells of them (Totara with the plugin), and what is mapped to each."""
-    answer(_at(target, trust).certifications())
+    from shared.contracts import mappings as contract
+
+    answer(create_target(target, trust).read(contract.LIST_CERTIFICATIONS))
 
 
 @app.command()
 def proposal(target: Where, trust: Trust = "") -> None:
     """List what is not mapped yet, each with the certification that fits it, and why."""
-    answer(_at(target, trust).proposal())
+    from shared.contracts import mappings as contract
+
+    answer(create_target(target, trust).read(contract.GET_PROPOSAL))
 
 
 @app.command()
 def missing(target: Where, trust: Trust = "") -> None:
     """List what arrived and no mapping covers, most frequent first."""
-    answer(_at(target, trust).missing())
+    from shared.contracts import mappings as contract
+
+    answer(create_target(target, trust).read(contract.LIST_UNMAPPED))
 
 
 @app.command()
@@ -53,7 +57,9 @@ def explain(
     target: Where, person_id: Annotated[str, typer.Argument(help="ESR's person ID.")], trust: Trust = ""
 ) -> None:
     """Tell what was decided on everything a person has learnt, with the reasons of dates and verdicts."""
-    answer(_at(target, trust).explain(person_id))
+    from shared.contracts import competency as contract
+
+    answer(create_target(target, trust).read(contract.LIST_DECISIONS.at(person_id)))
 
 
 @app.command()
@@ -63,19 +69,25 @@ def warnings(
     limit: Annotated[int, typer.Option(min=0, max=1000, help="Warnings listed; all are counted.")] = 100,
 ) -> None:
     """Tell where ESR and the LMS come to different dates; of certifications with a renewal in the mappings."""
-    answer(_at(target, trust).warnings(limit))
+    from shared.contracts import mappings as contract
+
+    answer(create_target(target, trust).read(contract.LIST_WARNINGS, limit=limit))
 
 
 @app.command()
 def show(target: Where, trust: Trust = "") -> None:
     """Show the mappings in force, what will be in force later, and the draft."""
-    answer(_at(target, trust).show())
+    from shared.contracts import mappings as contract
+
+    answer(create_target(target, trust).read(contract.GET_MAPPINGS))
 
 
 @app.command()
 def history(target: Where, trust: Trust = "") -> None:
     """List what was done with mappings, newest first, by whom and why."""
-    answer(_at(target, trust).history())
+    from shared.contracts import mappings as contract
+
+    answer(create_target(target, trust).read(contract.LIST_HISTORY))
 
 
 @app.command("export")
@@ -85,21 +97,31 @@ def export_(
     version: Annotated[int | None, typer.Option(min=0, help="A version; else the draft, or what is in force.")] = None,
 ) -> None:
     """Print mappings as YAML, as import reads them."""
-    typer.echo(awaited(_at(target, trust).exported(version)), nl=False)
+    from shared.config.mappings import as_yaml, from_json
+    from shared.contracts import mappings as contract
+
+    async def read(session: "Session") -> str:
+        if version is None:
+            return as_yaml(await _read_editable(session))
+        return as_yaml(from_json(await session.call(contract.GET_VERSION.at(version))))
+
+    typer.echo(awaited(create_target(target, trust).run_reads(read)), nl=False)
 
 
 @app.command("import")
 def import_(target: Where, file: Annotated[Path, typer.Argument(help="YAML.")], why: Why, trust: Trust = "") -> None:
     """Make a whole file the draft, in place of the one there is."""
-    from shared.config.mappings import from_yaml
+    from shared.config.mappings import as_json, from_yaml
+    from shared.contracts import mappings as contract
     from shared.saved.text import NotTextError, read_text
 
     with failing():
         try:
-            said = from_yaml(read_text(file))
+            mappings = from_yaml(read_text(file))
         except NotTextError:
             raise ConfigurationError(f"{file} is not text; save it as UTF-8") from None
-    answer(_at(target, trust).draft(said, why))
+    bridge = create_target(target, trust)
+    answer(bridge.act(contract.SAVE_DRAFT, who=bridge.who, why=why, content=as_json(mappings)))
 
 
 @app.command()
@@ -121,7 +143,9 @@ def add(
     trust: Trust = "",
 ) -> None:
     """Add one mapping to the draft; the draft begins as what is in force."""
-    said = {
+    from shared.config.mappings import from_json
+
+    row = {
         "competence": competence,
         "competence_id": competence_id,
         "certification": certification,
@@ -132,7 +156,7 @@ def add(
         "until": until.date().isoformat() if until else None,
     }
 
-    answer(_at(target, trust).add(said, why))
+    _edit_draft(target, trust, why, lambda rows: [*rows, *from_json({"mappings": [row]}).mappings])
 
 
 @app.command()
@@ -143,19 +167,30 @@ def remove(
     trust: Trust = "",
 ) -> None:
     """Take one mapping out of the draft; the draft begins as what is in force."""
-    answer(_at(target, trust).remove(number, why))
+
+    def remove_row(rows: list["Row"]) -> list["Row"]:
+        if number > len(rows):
+            raise DecisionError(f"there are {len(rows)} mappings only")
+        return rows[: number - 1] + rows[number:]
+
+    _edit_draft(target, trust, why, remove_row)
 
 
 @app.command()
 def discard(target: Where, why: Why, trust: Trust = "") -> None:
     """Throw the draft away."""
-    answer(_at(target, trust).discard(why))
+    from shared.contracts import mappings as contract
+
+    bridge = create_target(target, trust)
+    answer(bridge.act(contract.DISCARD_DRAFT, who=bridge.who, why=why))
 
 
 @app.command()
 def check(target: Where, trust: Trust = "", now: Now = None) -> None:
     """Check the draft, or what is in force when there is none. Exit code 1 when there are errors."""
-    found = awaited(_at(target, trust, now).check())
+    from shared.contracts import mappings as contract
+
+    found = awaited(create_target(target, trust, now).read(contract.CHECK_DRAFT))
     out(found)
     raise typer.Exit(ATTENTION if found["errors"] else FINE)
 
@@ -168,7 +203,9 @@ def preview(
     now: Now = None,
 ) -> None:
     """Show whom applying the draft would change, and how. Nothing is applied."""
-    answer(_at(target, trust, now).preview(limit))
+    from shared.contracts import mappings as contract
+
+    answer(create_target(target, trust, now).read(contract.PREVIEW_DRAFT, limit=limit))
 
 
 @app.command()
@@ -182,10 +219,41 @@ def apply(
     now: Now = None,
 ) -> None:
     """Put the draft into force, today or on a later day."""
-    answer(_at(target, trust, now).apply(why, starts.date() if starts else None))
+    from shared.contracts import mappings as contract
+
+    bridge = create_target(target, trust, now)
+    answer(bridge.act(contract.APPLY_DRAFT, who=bridge.who, why=why, day=starts.date() if starts else None))
 
 
 @app.command()
 def undo(target: Where, why: Why, trust: Trust = "", now: Now = None) -> None:
     """Go back to the version before, or cancel one that is not in force yet."""
-    answer(_at(target, trust, now).undo(why))
+    from shared.contracts import mappings as contract
+
+    bridge = create_target(target, trust, now)
+    answer(bridge.act(contract.UNDO_VERSION, who=bridge.who, why=why))
+
+
+def _edit_draft(target: str, trust: str, why: str, change: Callable[[list["Row"]], list["Row"]]) -> None:
+    from shared.config.mappings import as_json
+    from shared.contracts import mappings as contract
+
+    bridge = create_target(target, trust)
+
+    async def work(session: "Session") -> object:
+        current = await _read_editable(session)
+        draft = current.model_copy(update={"mappings": tuple(change(list(current.mappings)))})
+        result = await session.fetch_json(contract.SAVE_DRAFT, who=bridge.who, why=why, content=as_json(draft))
+        await session.wait_until_idle()
+        return result
+
+    answer(bridge.run_actions(work))
+
+
+async def _read_editable(session: "Session") -> "MappingSet":
+    """Return the draft, or the active mappings if there is none."""
+    from shared.config.mappings import from_json
+    from shared.contracts import mappings as contract
+
+    mappings = await session.call(contract.GET_MAPPINGS)
+    return from_json(mappings.draft.content if mappings.draft else mappings.in_force)

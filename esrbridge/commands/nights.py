@@ -9,11 +9,12 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from esrbridge.commands.options import JsonOption, Now, Trust, Why, awaited, out
+from esrbridge.commands.options import JsonOption, Now, Trust, Why, awaited, create_target, out
 from esrbridge.exit_codes import ATTENTION, FINE
+from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
-    from esrbridge.targets.nights import Nights
+    from esrbridge.targets.session import Session
 
 app = typer.Typer(no_args_is_help=True, help="See what ran every night, what is due or late, and run a step again.")
 
@@ -23,16 +24,21 @@ Day = Annotated[datetime | None, typer.Option("--day", formats=["%Y-%m-%d"], hel
 _SHOWN: Final = ("service", "step", "due", "state", "ended", "result")
 
 
-def _at(target: str, trust: str, now: datetime | None = None) -> "Nights":
-    from esrbridge.targets.nights import Nights
-
-    return Nights(target, trust, now)
-
-
 @app.command()
 def show(target: Target, trust: Trust = "", day: Day = None, json_: JsonOption = False, now: Now = None) -> None:
     """Show the steps of one day, and those of any day that are late; exit code 1 when there are such."""
-    found = awaited(_at(target, trust, now).show(day.date() if day else None))
+    from shared.contracts import common as contract
+
+    bridge = create_target(target, trust, now)
+
+    async def read(session: "Session") -> dict[str, Any]:
+        chosen = bridge.resolve_day(day)
+        services = ("service",) if bridge.is_remote else contract.PIPELINE_SERVICES
+        nights = [await session.fetch_json(contract.GET_NIGHT.on(service), day=chosen) for service in services]
+        steps = {key: [step for night in nights for step in night[key]] for key in ("steps", "late")}
+        return {"day": chosen.isoformat(), **steps}
+
+    found = awaited(bridge.run_reads(read))
     if json_:
         out(found)
     else:
@@ -53,7 +59,20 @@ def run(
     now: Now = None,
 ) -> None:
     """Run a step again for a day, whether it was run or not; exit code 1 when it fails."""
-    found = awaited(_at(target, trust, now).run(step, day.date() if day else None, why))
+    from shared.contracts import common as contract
+
+    bridge = create_target(target, trust, now)
+
+    async def work(session: "Session") -> list[object]:
+        operation = contract.RUN_STEP.at(step, bridge.resolve_day(day))
+        services = session.list_services_with_step(step)
+        if not services:
+            raise ConfigurationError(f"there is no step {step}; 'esrbridge nights show' lists them")
+        results = [await session.fetch_json(operation.on(service), who=bridge.who, why=why) for service in services]
+        await session.wait_until_idle()
+        return results
+
+    found = awaited(bridge.run_actions(work))
     out(found)
     raise typer.Exit(ATTENTION if any(one["code"] for one in found) else FINE)
 

@@ -4,7 +4,7 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import Trust, awaited, out
+from esrbridge.commands.options import Trust, awaited, create_target, out
 from esrbridge.exit_codes import ATTENTION, FINE
 
 app = typer.Typer(no_args_is_help=True, help="Test the notification channels.")
@@ -22,11 +22,15 @@ def send_test(
     hosting: Annotated[bool, typer.Option("--hosting", help="The hosting team's channels, not a trust's.")] = False,
 ) -> None:
     """Send a test message to each channel of a trust. The exit code is 1 when one fails, or there is none."""
-    from esrbridge.targets.notifications import Notifications
+    from shared.contracts import console as contract
 
     if hosting and trust:
         raise typer.BadParameter("give --trust or --hosting, not both")
-    results = awaited(Notifications(target, trust).send_test(hosting=hosting))
+    bridge, operation = (
+        create_target(target, trust),
+        contract.TEST_HOSTING_NOTIFICATIONS if hosting else contract.TEST_NOTIFICATIONS,
+    )
+    results = awaited(bridge.run_actions(lambda session: session.fetch_json(operation, who=bridge.who, why="a test")))
     out(results)
     if not results:
         typer.echo(f"no channel is configured under '{'console.' if hosting else ''}notify'", err=True)

@@ -8,12 +8,15 @@ import json
 from collections.abc import Coroutine, Iterator
 from contextlib import contextmanager
 from datetime import datetime
-from typing import Annotated, Any, NoReturn
+from typing import TYPE_CHECKING, Annotated, Any, NoReturn
 
 import typer
 
 from esrbridge.exit_codes import FAILED
 from shared.errors import BridgeError
+
+if TYPE_CHECKING:
+    from esrbridge.targets.target import Target
 
 Now = Annotated[
     datetime | None,
@@ -26,6 +29,13 @@ Until = Annotated[
 JsonOption = Annotated[bool, typer.Option("--json", help="Print one JSON object instead of text.")]
 Trust = Annotated[str, typer.Option("--trust", help="VPD; needed where the bridge serves several trusts.")]
 Why = Annotated[str, typer.Option("--why", help="Why; it is written down with your name.")]
+
+
+def create_target(address: str, trust: str, now: datetime | None = None) -> "Target":
+    """Return the folder or running service that a command works on."""
+    from esrbridge.targets.target import Target
+
+    return Target(address, trust, now)
 
 
 def out(said: Any) -> None:  # noqa: ANN401 - JSON

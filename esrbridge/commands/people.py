@@ -1,16 +1,17 @@
 """``esrbridge people``: people of a one-shot folder, or of a running ``people`` service reached by its URL."""
 
-from datetime import datetime
+import json
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, answer, awaited, failing
+from esrbridge.commands.options import Now, Trust, Why, answer, awaited, create_target, failing
+from shared.errors import ConfigurationError
 from shared.files import create_private_file
 
 if TYPE_CHECKING:
-    from esrbridge.targets.people import People
+    from esrbridge.targets.session import Session
 
 app = typer.Typer(no_args_is_help=True, help="Who is what and why, who changes when, and which records are one human.")
 restriction = typer.Typer(no_args_is_help=True, help="Which of ESR's people a trust wants, and changes of that.")
@@ -24,12 +25,6 @@ PersonId = Annotated[str, typer.Argument(help="A person ID.")]
 State = Literal["open", "gone", "same", "different"]
 
 
-def _at(target: str, trust: str, now: datetime | None = None) -> "People":
-    from esrbridge.targets.people import People
-
-    return People(target, trust, now)
-
-
 @app.command()
 def file(
     target: Annotated[str, typer.Argument(help="Folder of a one-shot bridge, or the URL of a running console.")],
@@ -40,14 +35,25 @@ def file(
     output: Annotated[Path | None, typer.Option("--output", help="Write to this file.", dir_okay=False)] = None,
 ) -> None:
     """Export everything held about one person, values included, for a subject access request."""
-    from esrbridge.targets.person_file import PersonFile
+    from services.console.person_file import rows_of
+    from shared.contracts import console as contract
+    from shared.spreadsheets import write_csv
 
-    told = awaited(PersonFile(target, trust).told(person, why, form))
+    with failing():
+        if not why.strip():
+            raise ConfigurationError("--why needs a reason")
+    bridge = create_target(target, trust)
+    data = awaited(bridge.read(contract.EXPORT_PERSON, who=bridge.who, why=why, person_id=person))
+    with failing():
+        if not data["services"]:
+            raise ConfigurationError("nothing is held of a person with that ID")
+        header = ("service", "part", "row", "name", "value")
+        text = json.dumps(data, indent=2) if form == "json" else write_csv([header, *rows_of(data)])
     if output is None:
-        typer.echo(told)
+        typer.echo(text)
         return
     with failing(), create_private_file(output) as export:
-        export.write(told.encode())
+        export.write(text.encode())
 
 
 @app.command()
@@ -58,13 +64,23 @@ def show(
     reveal: Reveal = False,
 ) -> None:
     """Show who has this person ID or employee number: what they are today, and the facts behind it."""
-    answer(_at(target, trust).show(person, reveal=reveal))
+    from shared.contracts import people as contract
+
+    async def read(session: "Session") -> list[object]:
+        matches = await session.call(contract.SEARCH_PEOPLE, q=person)
+        if not matches:
+            raise ConfigurationError("nobody of this trust has that person ID or employee number")
+        return [await session.fetch_json(contract.GET_PERSON.at(match.person_id), reveal=reveal) for match in matches]
+
+    answer(create_target(target, trust).run_reads(read))
 
 
 @app.command()
 def due(target: Target, trust: Trust = "", limit: Limit = 100) -> None:
     """List who changes next without any file, and on which day."""
-    answer(_at(target, trust).due(limit))
+    from shared.contracts import people as contract
+
+    answer(create_target(target, trust).read(contract.LIST_DUE_PEOPLE, limit=limit))
 
 
 @app.command()
@@ -77,34 +93,54 @@ def duplicates(
     after: Annotated[str, typer.Option("--after", help="Go on after this pair of person IDs, as ONE~OTHER.")] = "",
 ) -> None:
     """List records that may be one human, and in what they agree."""
-    answer(_at(target, trust).duplicates(state, limit, after, reveal=reveal))
+    from shared.contracts import people as contract
+
+    answer(
+        create_target(target, trust).read(
+            contract.LIST_DUPLICATES, state=state, limit=limit, after=after, reveal=reveal
+        )
+    )
 
 
 @app.command()
 def same(target: Target, one: PersonId, other: PersonId, why: Why, trust: Trust = "", now: Now = None) -> None:
     """Say that two records are the same human; one of them stands for both from now on."""
-    answer(_at(target, trust, now).decide("same", one, other, why))
+    from shared.contracts import people as contract
+
+    bridge = create_target(target, trust, now)
+    answer(bridge.act(contract.DECIDE_DUPLICATE.at(one, other), who=bridge.who, why=why, decision="same"))
 
 
 @app.command()
 def different(target: Target, one: PersonId, other: PersonId, why: Why, trust: Trust = "", now: Now = None) -> None:
     """Say that two records are different humans; the question does not come again."""
-    answer(_at(target, trust, now).decide("different", one, other, why))
+    from shared.contracts import people as contract
+
+    bridge = create_target(target, trust, now)
+    answer(bridge.act(contract.DECIDE_DUPLICATE.at(one, other), who=bridge.who, why=why, decision="different"))
 
 
 @app.command()
 def undo(target: Target, one: PersonId, other: PersonId, why: Why, trust: Trust = "", now: Now = None) -> None:
     """Take back what was decided about two records."""
-    answer(_at(target, trust, now).decide("undo", one, other, why))
+    from shared.contracts import people as contract
+
+    bridge = create_target(target, trust, now)
+    answer(bridge.act(contract.DECIDE_DUPLICATE.at(one, other), who=bridge.who, why=why, decision="undo"))
 
 
 @restriction.command("show")
 def show_restriction(target: Target, trust: Trust = "", limit: Limit = 100, now: Now = None) -> None:
     """Show what is applied, what waits in bridge.yaml, and whom applying it would change."""
-    answer(_at(target, trust, now).restriction(limit))
+    from shared.contracts import people as contract
+
+    answer(create_target(target, trust, now).read(contract.GET_RESTRICTION, limit=limit))
 
 
 @restriction.command("apply")
 def apply_restriction(target: Target, why: Why, trust: Trust = "", now: Now = None) -> None:
     """Apply the restriction that waits in bridge.yaml."""
-    answer(_at(target, trust, now).restrict(why))
+    from shared.contracts import people as contract
+
+    bridge = create_target(target, trust, now)
+    answer(bridge.act(contract.APPLY_RESTRICTION, who=bridge.who, why=why))

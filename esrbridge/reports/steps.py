@@ -4,7 +4,7 @@ import shlex
 from collections.abc import Mapping
 from typing import Final
 
-from esrbridge.targets.remote import is_url
+from esrbridge.targets.address import is_url
 from shared.attention.matters import What
 
 SHOWN_BY: Final[Mapping[What, tuple[str, str]]] = {

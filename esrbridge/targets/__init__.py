@@ -1,1 +1,1 @@
-"""What commands ask and do, alike for a one-shot folder and for running services reached by their URLs."""
+"""Where a command works: a running service or a one-shot folder, both reached through the typed client."""

@@ -1,49 +1,46 @@
-"""Asks a running service over HTTP, with one sentence for whatever goes wrong."""
+"""A session with a running service."""
 
-import json
 import os
-from typing import Any
+from collections.abc import Sequence
+from functools import cached_property
 
-import httpx2
-
+from esrbridge.targets.session import Session
 from shared.errors import BridgeError, ConfigurationError
-from shared.network.http_client import create_internal_client
+from shared.network.service_client import ServiceClient, ServiceError
 from shared.network.tls import describe_failure
 
 
-async def ask(url: str, vpd: str, method: str, path: str, **options: Any) -> Any:  # noqa: ANN401 - JSON
-    """Call ``<url>/v1/trusts/<vpd><path>`` with the token of ESRBRIDGE_API_TOKEN and return the JSON it answers.
+class RemoteSession(Session):
+    """Calls the service at a URL with the token in ESRBRIDGE_API_TOKEN."""
 
-    Raises ConfigurationError without a trust or a token, BridgeError when there is no answer or a refusal.
-    """
-    if not vpd:
-        raise ConfigurationError("name the trust with --trust when you work on a running service")
-    return await call_service(url, method, f"/v1/trusts/{vpd}{path}", **options)
+    def __init__(self, url: str, trust: str, who: str) -> None:
+        super().__init__(trust)
+        self._url = url
+        self._who = who
 
+    @cached_property
+    def client(self) -> ServiceClient:
+        """The HTTP client. Raises ConfigurationError without a token."""
+        token = os.environ.get("ESRBRIDGE_API_TOKEN", "").strip()
+        if not token:
+            raise ConfigurationError("set ESRBRIDGE_API_TOKEN to the token that the services share")
+        return ServiceClient.over_http(self._url, token, self._who)
 
-async def call_service(url: str, method: str, path: str, **options: Any) -> Any:  # noqa: ANN401 - JSON
-    """Like ``ask``, for a route that is not about one trust."""
-    token = os.environ.get("ESRBRIDGE_API_TOKEN", "").strip()
-    if not token:
-        raise ConfigurationError("set ESRBRIDGE_API_TOKEN to the token that the services share")
-    headers = {"Authorization": f"Bearer {token}"}
-    async with create_internal_client(headers=headers, timeout=30) as client:
-        try:
-            response = await client.request(method, f"{url.rstrip('/')}{path}", **options)
-        except httpx2.HTTPError as error:
-            raise BridgeError(f"the service did not answer ({describe_failure(error)})") from error
-    if not response.is_success:
-        raise BridgeError(f"the service answered HTTP {response.status_code}: {_detail(response)}")
-    return response.json()
+    @property
+    def vpd(self) -> str:
+        """The trust that the user named. Raises ConfigurationError without one."""
+        if not self.trust:
+            raise ConfigurationError("name the trust with --trust when you work on a running service")
+        return self.trust
 
+    def list_trusts(self) -> Sequence[str]:
+        """Return the trust that the user named."""
+        return [self.vpd]
 
-def is_url(target: str) -> bool:
-    """Whether a command's target is a running service, not a folder."""
-    return target.startswith(("http://", "https://"))
-
-
-def _detail(response: httpx2.Response) -> str:
-    try:
-        return str(response.json()["detail"])
-    except (json.JSONDecodeError, KeyError, TypeError):
-        return "no reason given"
+    def convert_error(self, error: ServiceError) -> BaseException:
+        """Return an error with the HTTP status and the service's reason."""
+        if error.status:
+            return BridgeError(f"the service answered HTTP {error.status}: {error.detail or 'no reason given'}")
+        if isinstance(error.__cause__, Exception):
+            return BridgeError(f"the service did not answer ({describe_failure(error.__cause__)})")
+        return BridgeError(error.sentence)

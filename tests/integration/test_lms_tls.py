@@ -10,11 +10,12 @@ import httpx2
 import pytest
 from cryptography import x509
 
-from esrbridge.targets import remote
+from esrbridge.targets.target import Target
 from services.console.web.access.oidc import Provider
 from services.console.web.reads import over_http
 from shared.config.console import ConsoleSettings, ServiceAddresses, SignIn
 from shared.config.lms import LmsSettings
+from shared.contracts.people import LIST_DUE_PEOPLE
 from shared.errors import BridgeError, LmsUnavailableError
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.products.totara.client import TotaraCall
@@ -94,7 +95,7 @@ async def test_every_http_client_says_that_a_certificate_is_not_trusted(authorit
             lambda: totara.ask({"query": "{}"}),
             lambda: SandboxDriver(url, TOKEN)._send("GET", "/"),
             lambda: over_http(ServiceAddresses(people=url), TOKEN).matters("people"),
-            lambda: remote.ask(url, "999", "GET", "/people"),
+            lambda: Target(url, "999").read(LIST_DUE_PEOPLE),
         ):
             with pytest.raises(BridgeError, match="certificate not trusted"):
                 await call()

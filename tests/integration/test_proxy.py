@@ -8,12 +8,13 @@ from datetime import UTC, datetime
 import pytest
 from cryptography import x509
 
-from esrbridge.targets.remote import ask
+from esrbridge.targets.target import Target
 from services.console.web.reads import over_http
 from services.outbound.lms.site import make_site
 from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.config.console import ServiceAddresses
+from shared.contracts.people import LIST_DUE_PEOPLE
 from shared.errors import BridgeError
 from tests.integration.test_lms_tls import TOKEN, lms
 from tests.integration.transport.servers import make_authority
@@ -84,5 +85,5 @@ async def test_the_console_and_the_command_line_reach_services_without_the_proxy
     async with proxy(monkeypatch) as (requests, port):
         url = f"http://people.example:{port}"  # the same server: a call through a proxy would name the whole URL
         await over_http(ServiceAddresses(people=url), TOKEN).matters("people")
-        await ask(url, "999", "GET", "/people")
-    assert requests == ["GET /v1/attention", "GET /v1/trusts/999/people"]
+        await Target(url, "999").read(LIST_DUE_PEOPLE)
+    assert requests == ["GET /v1/attention", "GET /v1/trusts/999/people/due"]

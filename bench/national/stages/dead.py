@@ -4,7 +4,6 @@ The run is compared: a plan is made before, perhaps by another person on another
 """
 
 import asyncio
-import os
 import time
 from collections.abc import Sequence
 from datetime import UTC, datetime
@@ -17,17 +16,17 @@ from bench.national import files
 from bench.national.servers.watching import until, watching
 from bench.national.servers.world import AWAY, TOKEN, Servers, World, world
 from bench.national.stages.whole import PATIENCE, VPD
-from esrbridge.targets.letters import Letters
-from services.console.dead_letters.search import Search, Selection
-from services.console.runs.planning import Pace
 from services.ingest.esr.files import EsrFiles
 from services.ingest.source import Place
 from services.ingest.splitting.steps import StepReader
 from services.ingest.splitting.turns import Turn
+from shared.contracts.dead_letter_runs import PLAN_RUN, START_RUN
+from shared.contracts.dead_letters import LetterFilter
 from shared.esr.profile import load_profile
 from shared.messaging.message import Message
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import DEAD
+from shared.network.service_client import ServiceClient
 
 QUEUE: Final = "competency.records"
 SOME: Final = 10_000
@@ -120,19 +119,18 @@ def _dead(message: Message) -> Message:
 
 def _plan(bridge: World) -> int:
     """Do what an operator does who asks for every open letter; return the plan's number."""
-    pace = Pace(per_second=PER_SECOND)
-    everything = Selection(search=Search())
-    said = asyncio.run(_console(bridge).plan("replay", everything, "benchmark", pace))
-    return int(said["operation"])
+    plan = _connect_console(bridge).call(
+        PLAN_RUN.at(VPD), who="bench", why="benchmark", match=LetterFilter(), per_second=PER_SECOND
+    )
+    return asyncio.run(plan).operation
 
 
 def _run(bridge: World, number: int) -> None:
-    asyncio.run(_console(bridge).decide(number, "start", "benchmark"))
+    asyncio.run(_connect_console(bridge).call(START_RUN.at(VPD, number), who="bench", why="benchmark"))
 
 
-def _console(bridge: World) -> Letters:
-    os.environ["ESRBRIDGE_API_TOKEN"] = TOKEN
-    return Letters(f"http://127.0.0.1:{bridge.ports['console']}", VPD)
+def _connect_console(bridge: World) -> ServiceClient:
+    return ServiceClient.over_http(f"http://127.0.0.1:{bridge.ports['console']}", TOKEN)
 
 
 def _known(bridge: World) -> int:

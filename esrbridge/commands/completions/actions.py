@@ -1,15 +1,13 @@
 """``esrbridge completions resend|withdraw|settle|cases|write``: an operator's word on completions, at ``outbound``."""
 
 from datetime import datetime
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
 from esrbridge.commands.completions.ledger import app
-from esrbridge.commands.options import Now, Trust, Until, Why, answer
-
-if TYPE_CHECKING:
-    from esrbridge.targets.completions import Completions
+from esrbridge.commands.options import Now, Trust, Until, Why, answer, create_target, failing
+from shared.errors import ConfigurationError
 
 __all__ = ["app"]
 
@@ -18,12 +16,6 @@ Reference = Annotated[str, typer.Option("--reference", help="One of its referenc
 Person = Annotated[str, typer.Option("--person", help="ESR's person ID, with --key.")]
 Key = Annotated[str, typer.Option("--key", help="The completion's key, with --person.")]
 Undo = Annotated[bool, typer.Option("--undo", help="Take it back.")]
-
-
-def _at(target: str, trust: str, now: datetime | None = None) -> "Completions":
-    from esrbridge.targets.completions import Completions
-
-    return Completions(target, trust, now)
 
 
 @app.command()
@@ -37,7 +29,7 @@ def resend(
     now: Now = None,
 ) -> None:
     """Have sent again, with the next file and marked as a resend, what ESR has not loaded."""
-    answer(_at(target, trust, now).decide(decision="resend", why=why, reference=reference, file=file, code=code))
+    _decide(target, trust, now, decision="resend", why=why, reference=reference, file=file, code=code)
 
 
 @app.command()
@@ -53,7 +45,7 @@ def withdraw(
 ) -> None:
     """Withdraw a completion from ESR, or never send it, whatever the LMS says."""
     decision = "restore" if undo else "withdraw"
-    answer(_at(target, trust, now).decide(decision=decision, why=why, reference=reference, person_id=person, key=key))
+    _decide(target, trust, now, decision=decision, why=why, reference=reference, person_id=person, key=key)
 
 
 @app.command()
@@ -69,7 +61,7 @@ def settle(
 ) -> None:
     """Give up a case: nothing more is sent of it until the LMS says something new."""
     decision = "reopen" if undo else "settle"
-    answer(_at(target, trust, now).decide(decision=decision, why=why, reference=reference, person_id=person, key=key))
+    _decide(target, trust, now, decision=decision, why=why, reference=reference, person_id=person, key=key)
 
 
 @app.command()
@@ -81,7 +73,9 @@ def cases(
     trust: Trust = "",
 ) -> None:
     """List the completions that wait for an operator."""
-    answer(_at(target, trust).cases(person, key, limit))
+    from shared.contracts import outbound as contract
+
+    answer(create_target(target, trust).read(contract.LIST_CASES, person_id=person, key=key, limit=limit))
 
 
 @app.command()
@@ -95,7 +89,10 @@ def write(
     now: Now = None,
 ) -> None:
     """Write a completion file now, or what the cut-off of a day missed, and deliver what is not delivered."""
-    answer(_at(target, trust, now).write(why, day))
+    from shared.contracts import outbound as contract
+
+    bridge = create_target(target, trust, now)
+    answer(bridge.act(contract.WRITE_COMPLETION_FILE, who=bridge.who, why=why, day=day.date() if day else None))
 
 
 @app.command()
@@ -110,4 +107,23 @@ def advance(
     now: Now = None,
 ) -> None:
     """Count on from a file that left before the database was restored; numbers never go back."""
-    answer(_at(target, trust, now).go_on_after(name, until, why))
+    from shared.contracts import outbound as contract
+
+    bridge = create_target(target, trust, now)
+    answer(bridge.act(contract.SET_LAST_FILE, who=bridge.who, why=why, last_file=name, until=until))
+
+
+def _decide(target: str, trust: str, now: datetime | None, **fields: str) -> None:
+    """Validate a decision before the target is opened, and send it."""
+    from pydantic import ValidationError
+
+    from shared.config import explain
+    from shared.contracts import outbound as contract
+
+    bridge = create_target(target, trust, now)
+    with failing():
+        try:
+            decision = contract.CompletionDecision.model_validate({"who": bridge.who, **fields})
+        except ValidationError as error:
+            raise ConfigurationError(explain(error)) from None
+    answer(bridge.act(contract.DECIDE_COMPLETION, **decision.model_dump(exclude_defaults=True)))

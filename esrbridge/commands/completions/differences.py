@@ -5,7 +5,7 @@ from typing import Annotated
 import typer
 
 from esrbridge.commands.completions.actions import app
-from esrbridge.commands.options import Trust, answer
+from esrbridge.commands.options import Trust, answer, create_target
 
 __all__ = ["app"]
 
@@ -19,6 +19,6 @@ def differences(
     limit: Annotated[int, typer.Option(min=0, max=1000, help="Differences listed; all are counted.")] = 100,
 ) -> None:
     """List where ESR's last full file differs from what ESR had confirmed."""
-    from esrbridge.targets.completions import Comparison
+    from shared.contracts import competency as contract
 
-    answer(Comparison(target, trust).differences(limit))
+    answer(create_target(target, trust).read(contract.GET_COMPARISON, limit=limit))

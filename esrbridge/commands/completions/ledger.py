@@ -1,15 +1,12 @@
 """``esrbridge completions``: what became of each completion, of a one-shot folder or of running services."""
 
 from datetime import datetime
-from typing import TYPE_CHECKING, Annotated, Final, Literal
+from typing import Annotated, Final, Literal
 
 import typer
 
-from esrbridge.commands.options import Trust, answer
+from esrbridge.commands.options import Trust, answer, create_target
 from shared.choices import MOST_LIVES, MOST_ROWS
-
-if TYPE_CHECKING:
-    from esrbridge.targets.completions import Ledger
 
 app: Final = typer.Typer(no_args_is_help=True, help="Completions on their way to ESR, and ESR's answers.")
 
@@ -22,12 +19,6 @@ Reference = Annotated[str | None, typer.Option("--reference", help="Only of this
 File = Annotated[str | None, typer.Option("--file", help="Only of this completion file.")]
 After = Annotated[str, typer.Option("--after", help="Go on after the page that ended so.")]
 Limit = Annotated[int, typer.Option("--limit", min=1, max=MOST_ROWS, help="Rows of a page.")]
-
-
-def _at(target: str, trust: str) -> "Ledger":
-    from esrbridge.targets.completions import Ledger
-
-    return Ledger(target, trust)
 
 
 @app.callback()
@@ -54,8 +45,22 @@ def list_(
     trust: Trust = "",
 ) -> None:
     """List items by file and position: what was sent, and where it stands."""
-    asked = {"state": state, "code": code, "person_id": person, "key": key, "reference": reference, "file": file}
-    answer(_at(target, trust).page(after, limit, overdue=overdue, **asked))
+    from shared.contracts import confirmations as contract
+
+    answer(
+        create_target(target, trust).read(
+            contract.LIST_ITEMS,
+            state=state,
+            code=code,
+            overdue=overdue,
+            person_id=person,
+            key=key,
+            reference=reference,
+            file=file,
+            after=after,
+            limit=limit,
+        )
+    )
 
 
 @app.command()
@@ -70,14 +75,21 @@ def show(
     trust: Trust = "",
 ) -> None:
     """Show the ledger: each completion from the LMS's word to where it stands, with every item and answer."""
-    asked = {"person_id": person, "key": key, "reference": reference, "file": file}
-    answer(_at(target, trust).lives(after, limit, **asked))
+    from shared.contracts import confirmations as contract
+
+    answer(
+        create_target(target, trust).read(
+            contract.GET_LEDGER, person_id=person, key=key, reference=reference, file=file, after=after, limit=limit
+        )
+    )
 
 
 @app.command()
 def files(target: Where, file: File = None, after: After = "", limit: Limit = 100, trust: Trust = "") -> None:
     """Show each completion file, newest first: sent = confirmed + refused + open, and what is open by reference."""
-    answer(_at(target, trust).files(after, limit, file))
+    from shared.contracts import confirmations as contract
+
+    answer(create_target(target, trust).read(contract.LIST_SENT_FILES, file=file, after=after, limit=limit))
 
 
 @app.command()
@@ -88,16 +100,26 @@ def night(
     trust: Trust = "",
 ) -> None:
     """Show the files of each day together, newest first."""
-    answer(_at(target, trust).nights(since.date() if since else None, until.date() if until else None))
+    from shared.contracts import confirmations as contract
+
+    answer(
+        create_target(target, trust).read(
+            contract.LIST_NIGHTS, since=since.date() if since else None, until=until.date() if until else None
+        )
+    )
 
 
 @app.command()
 def refused(target: Where, trust: Trust = "") -> None:
     """Show refusals by ESR's code: what it means, what to do, what follows by itself, how many, and since when."""
-    answer(_at(target, trust).refused())
+    from shared.contracts import confirmations as contract
+
+    answer(create_target(target, trust).read(contract.LIST_REFUSALS))
 
 
 @app.command()
 def unmatched(target: Where, after: After = "", limit: Limit = 100, trust: Trust = "") -> None:
     """Show answers of ESR that fit nothing that was sent, or contradict others."""
-    answer(_at(target, trust).unmatched(after, limit))
+    from shared.contracts import confirmations as contract
+
+    answer(create_target(target, trust).read(contract.LIST_ANOMALIES, after=after, limit=limit))

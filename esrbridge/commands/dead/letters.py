@@ -9,8 +9,7 @@ import typer
 from rich.console import Console
 
 from esrbridge.commands.dead import runs
-from esrbridge.commands.dead.at import letters_at
-from esrbridge.commands.options import JsonOption, Now, Trust, Why, answer, awaited, failing, out
+from esrbridge.commands.options import JsonOption, Now, Trust, Why, answer, awaited, create_target, failing, out
 from shared.choices import LetterState
 from shared.errors import ConfigurationError
 
@@ -36,12 +35,11 @@ def list_(
     json_: JsonOption = False,
 ) -> None:
     """List records that failed by file and line."""
-    from services.console.dead_letters.search import Search
+    from esrbridge.commands.dead import workflows
 
-    search = Search(
-        state=state, code=code, type=type_, cause=cause, file=file, line=line, staff=staff, assignee=assignee
-    )
-    found = awaited(letters_at(target, trust).listing(search, limit))
+    filters = {"state": state, "code": code, "type": type_, "cause": cause, "file": file, "line": line}
+    filters |= {"staff": staff, "assignee": assignee}
+    found = awaited(workflows.list_letters(create_target(target, trust), filters, limit))
     if json_:
         out(found)
         return
@@ -55,7 +53,9 @@ def list_(
 @app.command("groups")
 def groups_(target: Target, trust: Trust = "", state: LetterState = "open", json_: JsonOption = False) -> None:
     """List the causes of records that failed, the largest group first, with what to do about each."""
-    found = awaited(letters_at(target, trust).groups(state))
+    from shared.contracts import dead_letters as contract
+
+    found = awaited(create_target(target, trust).read(contract.LIST_GROUPS, state=state))
     if json_:
         out(found)
         return
@@ -76,8 +76,9 @@ def show(
     edits: Annotated[bool, typer.Option("--edits", help="Show every edit and what it changed instead.")] = False,
 ) -> None:
     """Show one record that failed. Values of its columns are masked unless you reveal them."""
-    letters = letters_at(target, trust)
-    answer(letters.edits(letter, reveal=reveal) if edits else letters.show(letter, reveal=reveal))
+    from esrbridge.commands.dead import workflows
+
+    answer(workflows.show_letter(create_target(target, trust), letter, edits=edits, reveal=reveal))
 
 
 @app.command()
@@ -91,9 +92,13 @@ def edit(
     now: Now = None,
 ) -> None:
     """Change columns of a record that failed before replaying it. The original is kept."""
+    from esrbridge.commands.dead import workflows
+    from shared.contracts import dead_letters as contract
+
     with failing():
         changes = dict(_assignment(one) for one in set_)
-    answer(letters_at(target, trust, now).edit(letter, changes, why, replay=replay))
+    operation = contract.EDIT_AND_REPLAY_LETTER if replay else contract.EDIT_LETTER
+    answer(workflows.change_letter(create_target(target, trust, now), operation, letter, why, columns=changes))
 
 
 @app.command()
@@ -108,21 +113,27 @@ def replay(
     json_: JsonOption = False,
 ) -> None:
     """Send records to the queues they came from, and say what became of them."""
+    from esrbridge.commands.dead import workflows
+
     with failing():
         if not letters and not everything:
             raise ConfigurationError("name the letters to replay, or use --all")
-    told = awaited(letters_at(target, trust, now).replay(letters or [], everything, code, why))
+    filters = {"code": code} if everything else None
+    results = awaited(workflows.replay_letters(create_target(target, trust, now), letters or [], filters, why))
     if json_:
-        out(told)
+        out(results)
     else:
-        for letter in told:
+        for letter in results:
             typer.echo(f"{letter['id'][:12]}  {letter['state']}  {letter['code'] if letter['state'] == 'open' else ''}")
 
 
 @app.command()
 def discard(target: Target, letter: LetterId, why: Why, trust: Trust = "") -> None:
     """Close a record that failed without replay. A reason is needed. For many at once see 'dead plan --discard'."""
-    answer(letters_at(target, trust).discard(letter, why))
+    from esrbridge.commands.dead import workflows
+    from shared.contracts import dead_letters as contract
+
+    answer(workflows.change_letter(create_target(target, trust), contract.DISCARD_LETTER, letter, why))
 
 
 @app.command()
@@ -134,11 +145,17 @@ def undo(
     trust: Trust = "",
 ) -> None:
     """Open a discarded letter again, or all that a plan discarded."""
+    from esrbridge.commands.dead import workflows
+    from shared.contracts import dead_letters as contract
+
     with failing():
         if bool(letter) == bool(plan):
             raise ConfigurationError("name a letter, or a plan with --plan")
-    letters = letters_at(target, trust)
-    answer(letters.decide(plan, "undo", why) if plan else letters.undo(letter, why))
+    bridge = create_target(target, trust)
+    if plan:
+        answer(workflows.control_run(bridge, plan, "undo", why))
+    else:
+        answer(workflows.change_letter(bridge, contract.REOPEN_LETTER, letter, why))
 
 
 @app.command()
@@ -151,7 +168,13 @@ def audit(
     trust: Trust = "",
 ) -> None:
     """Tell who did what to records that failed, when and why, as JSON, oldest first."""
-    answer(letters_at(target, trust).audit(letter, plan, after, limit))
+    from shared.contracts import dead_letters as contract
+
+    answer(
+        create_target(target, trust).read(
+            contract.LIST_ACTIONS, letter=letter, operation=plan, after=after, limit=limit
+        )
+    )
 
 
 def _assignment(text: str) -> tuple[str, str]:

@@ -1,16 +1,18 @@
 """``esrbridge dead``, for many letters: assign, hold, note, link, and plans that become runs."""
 
 from datetime import datetime
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from esrbridge.commands.dead.at import letters_at
-from esrbridge.commands.options import Now, Trust, Why, answer, failing
+from esrbridge.commands.options import Now, Trust, Why, answer, create_target, failing
+from shared.choices import MOST_ROWS, PAGE
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
-    from services.console.dead_letters.search import Selection
+    from shared.contracts.operation import AnyOperation
+
+FOLDER_RUNS_LISTED: Final = 50
 
 Target = Annotated[str, typer.Argument(help="Folder of a one-shot bridge, or the URL of a running console.")]
 Ids = Annotated[list[str] | None, typer.Argument(help="Ids of letters.")]
@@ -38,8 +40,10 @@ def assign(
     trust: Trust = "",
 ) -> None:  # fmt: skip
     """Say who looks after records that failed."""
-    chosen = _chosen(letters, everything, code, type_, cause, file, staff)
-    _change(target, trust, "assign", chosen, why, assignee=to)
+    from shared.contracts import dead_letters as contract
+
+    filters = _create_filters(letters, everything, code, type_, cause, file, staff)
+    _change(target, trust, contract.ASSIGN_LETTERS, letters, filters, why, assignee=to)
 
 
 def hold(
@@ -52,9 +56,18 @@ def hold(
 ) -> None:  # fmt: skip
     """Keep records that failed from being replayed before a given time."""
     from shared.clock import LONDON
+    from shared.contracts import dead_letters as contract
 
-    chosen = _chosen(letters, everything, code, type_, cause, file, staff)
-    _change(target, trust, "hold", chosen, why, until=until.replace(tzinfo=LONDON) if until else None)
+    filters = _create_filters(letters, everything, code, type_, cause, file, staff)
+    _change(
+        target,
+        trust,
+        contract.HOLD_LETTERS,
+        letters,
+        filters,
+        why,
+        until=until.replace(tzinfo=LONDON) if until else None,
+    )
 
 
 def note(
@@ -65,7 +78,10 @@ def note(
     trust: Trust = "",
 ) -> None:  # fmt: skip
     """Write a note beside records that failed."""
-    _change(target, trust, "note", _chosen(letters, everything, code, type_, cause, file, staff), why)
+    from shared.contracts import dead_letters as contract
+
+    filters = _create_filters(letters, everything, code, type_, cause, file, staff)
+    _change(target, trust, contract.ADD_NOTE, letters, filters, why)
 
 
 def link(
@@ -77,8 +93,10 @@ def link(
     trust: Trust = "",
 ) -> None:  # fmt: skip
     """Link records that failed to a ticket."""
-    chosen = _chosen(letters, everything, code, type_, cause, file, staff)
-    _change(target, trust, "link", chosen, why, ticket=ticket)
+    from shared.contracts import dead_letters as contract
+
+    filters = _create_filters(letters, everything, code, type_, cause, file, staff)
+    _change(target, trust, contract.LINK_TICKET, letters, filters, why, ticket=ticket)
 
 
 def plan(
@@ -94,11 +112,11 @@ def plan(
     trust: Trust = "",
 ) -> None:  # fmt: skip
     """Plan a replay of many records that failed and show what each would do; nothing is sent yet."""
-    from services.console.runs.planning import Pace
+    from shared.contracts import dead_letter_runs as contract
 
-    chosen = _chosen(letters, everything, code, type_, cause, file, staff)
-    pace = Pace(canary, per_second, allowed_percent, insist)
-    answer(letters_at(target, trust).plan("discard" if discard else "replay", chosen, why, pace))
+    filters = _create_filters(letters, everything, code, type_, cause, file, staff)
+    pace = {"canary": canary, "per_second": per_second, "allowed_percent": allowed_percent, "insist": insist}
+    _change(target, trust, contract.PLAN_RUN, letters, filters, why, kind="discard" if discard else "replay", **pace)
 
 
 def runs(
@@ -108,7 +126,15 @@ def runs(
     trust: Trust = "",
 ) -> None:
     """Show plans and runs, or how far one has come, as JSON."""
-    answer(letters_at(target, trust).runs(number, letters=letters))
+    from shared.contracts import dead_letter_runs as contract
+
+    bridge = create_target(target, trust)
+    if not number:
+        answer(bridge.read(contract.LIST_RUNS, limit=PAGE if bridge.is_remote else FOLDER_RUNS_LISTED))
+    elif letters:
+        answer(bridge.read(contract.LIST_RUN_ITEMS.at(number), limit=MOST_ROWS))
+    else:
+        answer(bridge.read(contract.GET_RUN.at(number)))
 
 
 def approve(target: Target, number: Number, why: Why, trust: Trust = "") -> None:
@@ -140,22 +166,31 @@ def stop(target: Target, number: Number, why: Why = "stopped from the command li
     _decide(target, trust, number, "stop", why)
 
 
-def _chosen(
+def _create_filters(
     letters: list[str] | None, everything: bool, code: str, type_: str, cause: str, file: str, staff: str
-) -> "Selection":
-    """Return letters named one by one, or all that pass filters; never both ways at once."""
-    from services.console.dead_letters.search import Search, Selection
-
+) -> dict[str, str] | None:
+    """Return the filters of ``--all``, or None if the dead letters are named. Exactly one of the two is needed."""
     with failing():
         if bool(letters) == everything:
             raise ConfigurationError("name the letters, or use --all")
-    search = Search(code=code, type=type_, cause=cause, file=file, staff=staff)
-    return Selection(ids=tuple(letters or ()), search=search if everything else None)
+    return {"code": code, "type": type_, "cause": cause, "file": file, "staff": staff} if everything else None
 
 
-def _change(target: str, trust: str, action: str, chosen: "Selection", why: str, **values: Any) -> None:  # noqa: ANN401
-    answer(letters_at(target, trust).change(action, chosen, why, **values))
+def _change(
+    target: str,
+    trust: str,
+    operation: "AnyOperation",
+    letters: list[str] | None,
+    filters: dict[str, str] | None,
+    why: str,
+    **fields: object,
+) -> None:
+    from esrbridge.commands.dead import workflows
+
+    answer(workflows.change_selection(create_target(target, trust), operation, letters or [], filters, why, **fields))
 
 
 def _decide(target: str, trust: str, number: int, action: str, why: str, now: datetime | None = None) -> None:
-    answer(letters_at(target, trust, now).decide(number, action, why))
+    from esrbridge.commands.dead import workflows
+
+    answer(workflows.control_run(create_target(target, trust, now), number, action, why))

@@ -13,9 +13,10 @@ from esrbridge.cli import app
 from esrbridge.folder import chosen, the_one
 from esrbridge.reports.steps import SHOWN_BY, next_step
 from esrbridge.reports.text import show, show_services
-from esrbridge.targets.needs import Needs
+from esrbridge.targets.target import Target
 from shared.attention.matters import What
 from shared.config import BridgeConfig, TrustConfig
+from shared.contracts.console import GET_ATTENTION
 from shared.errors import ConfigurationError
 
 FOLDER = "/srv/esr"
@@ -85,7 +86,7 @@ def test_of_running_services_the_next_command_names_the_one_to_ask() -> None:
 def test_without_a_token_a_service_is_not_asked_and_not_blamed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("ESRBRIDGE_API_TOKEN", raising=False)
     with pytest.raises(ConfigurationError, match="set ESRBRIDGE_API_TOKEN"):
-        asyncio.run(Needs("https://bridge.example", "951").report())
+        asyncio.run(Target("https://bridge.example", "951").read(GET_ATTENTION))
 
 
 def test_what_an_lms_refuses_is_told_in_its_sentence() -> None:

@@ -1,0 +1,165 @@
+"""The ``dead`` commands that take more than one call: paging, expanding IDs, and following a replay in a folder."""
+
+import asyncio
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any, Final
+
+from esrbridge.targets.session import Session
+from esrbridge.targets.target import Target
+from services.console.limits import Limits
+from shared.choices import MOST_ROWS
+from shared.contracts import dead_letter_runs as runs
+from shared.contracts import dead_letters as contract
+from shared.contracts.operation import AnyOperation
+from shared.errors import ConfigurationError
+from shared.json_types import Json
+
+POLL_SECONDS: Final = 0.5
+FULL_ID_LENGTH: Final = 32
+ACTIVE_RUN_STATES: Final = ("collecting", "running")
+
+RUN_ACTIONS: Final = {
+    "approve": runs.APPROVE_RUN,
+    "start": runs.START_RUN,
+    "pause": runs.PAUSE_RUN,
+    "resume": runs.RESUME_RUN,
+    "stop": runs.STOP_RUN,
+    "undo": runs.UNDO_RUN,
+}
+
+
+@dataclass(frozen=True, slots=True)
+class LetterKey:
+    """A dead letter's trust and ID."""
+
+    vpd: str
+    id: str
+
+
+async def list_letters(target: Target, filters: Json, limit: int) -> list[Json]:
+    """Return the dead letters that match, from all of a folder's trusts unless one is named."""
+    letters = await target.run_reads(lambda session: _list_pages(session, filters, limit))
+    return [letter.to_json() for letter in letters]
+
+
+async def show_letter(target: Target, prefix: str, *, edits: bool, reveal: bool) -> Any:  # noqa: ANN401 - JSON
+    """Return a dead letter, or its edits."""
+    if reveal and target.is_remote:
+        raise ConfigurationError("a running console reveals no values; --reveal is for one-shot folders")
+    operation: AnyOperation = contract.LIST_EDITS if edits else contract.GET_LETTER
+    if reveal:
+        from esrbridge.targets.reveal import REVEAL_EDITS, REVEAL_LETTER
+
+        operation = REVEAL_EDITS if edits else REVEAL_LETTER
+
+    async def work(session: Session) -> object:
+        key = await _find_letter(target, session, prefix)
+        return operation.to_json(await session.call_for(key.vpd, operation.at(key.id)))
+
+    return await target.run_reads(work)
+
+
+async def change_letter(target: Target, operation: AnyOperation, prefix: str, why: str, **fields: object) -> Json:
+    """Edit, discard or reopen a dead letter. After an edit with a replay, a folder also returns the outcome."""
+
+    async def work(session: Session) -> Json:
+        key = await _find_letter(target, session, prefix)
+        response = await session.call_for(key.vpd, operation.at(key.id), who=target.who, why=why, **fields)
+        result: Json = operation.to_json(response)
+        if target.is_remote or operation is not contract.EDIT_AND_REPLAY_LETTER:
+            return result
+        await session.wait_until_idle()
+        letter = await session.call_for(key.vpd, contract.GET_LETTER.at(key.id))
+        return result | {"state": letter.state, "outcome": letter.outcome}
+
+    return await target.run_actions(work)
+
+
+async def replay_letters(target: Target, prefixes: Sequence[str], filters: Json | None, why: str) -> list[Json]:
+    """Replay the dead letters that are named or match, one by one. A folder returns their state afterwards."""
+    limit = Limits().replays_alone
+
+    async def work(session: Session) -> list[Json]:
+        keys = [await _find_letter(target, session, prefix) for prefix in prefixes]
+        if filters is not None:
+            keys += [LetterKey(letter.vpd, letter.id) for letter in await _list_pages(session, filters, limit + 1)]
+        if len(keys) > limit:
+            raise ConfigurationError(f"these are more than {limit} letters; make a plan with 'esrbridge dead plan'")
+        results = [
+            await session.call_for(key.vpd, contract.REPLAY_LETTER.at(key.id), who=target.who, why=why) for key in keys
+        ]
+        if target.is_remote:
+            return [result.to_json() | {"code": ""} for result in results]
+        await session.wait_until_idle()
+        letters = [await session.call_for(key.vpd, contract.GET_LETTER.at(key.id)) for key in keys]
+        return [letter.model_dump(mode="json", exclude={"columns", "faults"}) for letter in letters]
+
+    return await target.run_actions(work)
+
+
+async def change_selection(
+    target: Target, operation: AnyOperation, prefixes: Sequence[str], filters: Json | None, why: str, **fields: object
+) -> Any:  # noqa: ANN401 - JSON
+    """Call an operation on many dead letters. In a folder, the first one that is named decides the trust."""
+
+    async def expand_id(session: Session, prefix: str) -> str:
+        if not target.is_remote:
+            return (await _find_letter(target, session, prefix)).id
+        return prefix if len(prefix) >= FULL_ID_LENGTH else (await session.call(contract.GET_LETTER.at(prefix))).id
+
+    async def work(session: Session) -> object:
+        if prefixes and not session.trust:
+            session.trust = (await _find_letter(target, session, prefixes[0])).vpd
+        vpd = session.vpd
+        ids = [await expand_id(session, prefix) for prefix in prefixes]
+        result = await session.call_for(vpd, operation, who=target.who, why=why, ids=ids, match=filters, **fields)
+        return operation.to_json(result)
+
+    return await target.run_actions(work)
+
+
+async def control_run(target: Target, number: int, action: str, why: str) -> Json:
+    """Approve, start, pause, resume, stop or undo a run. A folder works until the run is no longer active."""
+
+    async def work(session: Session) -> Json:
+        run = await session.call(RUN_ACTIONS[action].at(number), who=target.who, why=why)
+        while not target.is_remote and run.state in ACTIVE_RUN_STATES:
+            await session.wait_until_idle()
+            run = await session.call(runs.GET_RUN.at(number))
+            if run.state in ACTIVE_RUN_STATES:
+                await asyncio.sleep(POLL_SECONDS)
+        return run.to_json()
+
+    return await target.run_actions(work)
+
+
+async def _list_pages(session: Session, filters: Json, limit: int) -> list[contract.LetterSummary]:
+    letters: list[contract.LetterSummary] = []
+    for vpd in session.list_trusts():
+        after = ""
+        while len(letters) < limit:
+            size = min(MOST_ROWS, limit - len(letters))
+            page = await session.call_for(vpd, contract.LIST_LETTERS, after=after, limit=size, **filters)
+            letters += page
+            if len(page) < size:
+                break
+            after = page[-1].id
+    return letters
+
+
+async def _find_letter(target: Target, session: Session, prefix: str) -> LetterKey:
+    """Find a dead letter by the start of its ID in all of a folder's trusts. A running console expands it itself."""
+    if target.is_remote:
+        return LetterKey(session.vpd, prefix)
+    from esrbridge.targets.local import FolderSession
+    from services.console import store
+
+    keys: list[LetterKey] = []
+    if isinstance(session, FolderSession):
+        for vpd in session.list_trusts():
+            async with session.source.readers["console"].trust(vpd) as connection:
+                keys += [LetterKey(vpd, row.id) for row in await store.starting_with(connection, vpd, prefix)]
+    if len(keys) != 1:
+        raise ConfigurationError(f"{len(keys)} dead letters begin with {prefix}; one is needed")
+    return keys[0]
