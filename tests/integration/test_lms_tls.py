@@ -12,14 +12,15 @@ from cryptography import x509
 
 from esrbridge.targets.target import Target
 from services.console.web.access.oidc import Provider
-from services.console.web.reads import over_http
-from shared.config.console import ConsoleSettings, ServiceAddresses, SignIn
+from shared.config.console import ConsoleSettings, SignIn
 from shared.config.lms import LmsSettings
+from shared.contracts.common import LIST_ALL_ISSUES
 from shared.contracts.people import LIST_DUE_PEOPLE
 from shared.errors import BridgeError, LmsUnavailableError
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.products.totara.client import TotaraCall
 from shared.lms.web_services.client import MoodleCall
+from shared.network.service_client import ServiceClient
 from shared.tracing.spans import Spans
 from tests.integration.transport.servers import LOOPBACK, Authority, make_authority
 from tests.support.waiting import TIMEOUT_SECONDS
@@ -79,7 +80,7 @@ async def test_an_lms_with_the_certificate_of_another_is_told_nothing(authority:
 async def test_the_console_verifies_the_certificate_of_a_service_on_https(authority: Authority, tmp_path: Path) -> None:
     async def call_service(signer: Authority) -> int:
         async with lms(signer.certify(tmp_path / "service.pem", LOOPBACK)) as (url, _):
-            client = over_http(ServiceAddresses(people=url), TOKEN)._clients["people"]
+            client = ServiceClient.over_http(url, TOKEN)._connect("people")
             return (await client.get("/json")).json()
 
     assert await call_service(authority) == 7
@@ -94,7 +95,7 @@ async def test_every_http_client_says_that_a_certificate_is_not_trusted(authorit
         for call in (
             lambda: totara.ask({"query": "{}"}),
             lambda: SandboxDriver(url, TOKEN)._send("GET", "/"),
-            lambda: over_http(ServiceAddresses(people=url), TOKEN).matters("people"),
+            lambda: ServiceClient.over_http(url, TOKEN).call(LIST_ALL_ISSUES.on("people")),
             lambda: Target(url, "999").read(LIST_DUE_PEOPLE),
         ):
             with pytest.raises(BridgeError, match="certificate not trusted"):

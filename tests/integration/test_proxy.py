@@ -9,13 +9,13 @@ import pytest
 from cryptography import x509
 
 from esrbridge.targets.target import Target
-from services.console.web.reads import over_http
 from services.outbound.lms.site import make_site
 from shared.clock import FixedClock
 from shared.config import TrustConfig
-from shared.config.console import ServiceAddresses
+from shared.contracts.common import LIST_ALL_ISSUES
 from shared.contracts.people import LIST_DUE_PEOPLE
 from shared.errors import BridgeError
+from shared.network.service_client import ServiceClient
 from tests.integration.test_lms_tls import TOKEN, lms
 from tests.integration.transport.servers import make_authority
 
@@ -84,6 +84,6 @@ async def test_the_console_and_the_command_line_reach_services_without_the_proxy
     monkeypatch.setenv("ESRBRIDGE_API_TOKEN", TOKEN)
     async with proxy(monkeypatch) as (requests, port):
         url = f"http://people.example:{port}"  # the same server: a call through a proxy would name the whole URL
-        await over_http(ServiceAddresses(people=url), TOKEN).matters("people")
+        await ServiceClient.over_http(url, TOKEN).call(LIST_ALL_ISSUES.on("people"))
         await Target(url, "999").read(LIST_DUE_PEOPLE)
     assert requests == ["GET /v1/attention", "GET /v1/trusts/999/people/due"]
