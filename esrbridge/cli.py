@@ -25,6 +25,7 @@ COMMANDS: Final = {
     "codes": "documents",
     "serve": "running",
     "compliance": "compliance",
+    "resync": "retelling",
     "tell-again": "retelling",
 }
 """In which module each command is."""

@@ -1,4 +1,4 @@
-"""``esrbridge tell-again``: brings a trust to the state that its facts imply, whatever the broker forgot."""
+"""``esrbridge resync``: republishes a trust's state after the broker has lost messages."""
 
 from typing import Annotated
 
@@ -9,9 +9,14 @@ from esrbridge.commands.options import Now, Trust, Why, answer, create_target
 Where = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of console.")]
 
 
-def tell_again(target: Where, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """Have every service tell again what it knows of a trust, as after RabbitMQ has lost its data."""
+def resync(target: Where, why: Why, trust: Trust = "", now: Now = None) -> None:
+    """Make every service republish a trust's state, for example after RabbitMQ has lost its data."""
     from shared.contracts import console as contract
 
     bridge = create_target(target, trust, now)
     answer(bridge.act(contract.START_FULL_RESYNC, who=bridge.who, why=why))
+
+
+def tell_again(target: Where, why: Why, trust: Trust = "", now: Now = None) -> None:
+    """The same as resync."""
+    resync(target, why, trust, now)

@@ -12,6 +12,7 @@ SOURCES = [path for package in ("esrbridge", "services", "shared") for path in (
 @pytest.mark.parametrize(
     ("pattern", "module"),
     [
+        (r"2(\.0)? \*\* min\(", "shared/backoff.py"),
         (r"pg_(try_)?advisory", "shared/db/locks.py"),
         (r"(import|from) xlsxwriter", "shared/spreadsheets.py"),
         (r'"=", "\+", "-", "@"', "shared/spreadsheets.py"),

@@ -23,6 +23,7 @@ CASES = [
     ("codes", 0, "R103"),
     ("compliance FOLDER --format json", 0, '"day": "2026-03-02"'),
     ("tell-again FOLDER --why test", 0, "people"),
+    ("resync FOLDER --why test", 0, "people"),
     ("dead list FOLDER --json", 0, "[]"),
     ("files list FOLDER", 0, "complete  19 records"),
     ("people show FOLDER 9000001", 0, '"state": "employee"'),
