@@ -9,6 +9,9 @@ from shared.errors import BridgeError, ConfigurationError
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.network.tls import describe_failure
 
+MIN_TIMEOUT_SECONDS = 30.0
+"""A command waits longer for a read than a page does."""
+
 
 class RemoteSession(Session):
     """Calls the service at a URL with the token in ESRBRIDGE_API_TOKEN."""
@@ -24,7 +27,7 @@ class RemoteSession(Session):
         token = os.environ.get("ESRBRIDGE_API_TOKEN", "").strip()
         if not token:
             raise ConfigurationError("set ESRBRIDGE_API_TOKEN to the token that the services share")
-        return ServiceClient.over_http(self._url, token, self._who)
+        return ServiceClient.over_http(self._url, token, self._who, MIN_TIMEOUT_SECONDS)
 
     @property
     def vpd(self) -> str:

@@ -15,8 +15,8 @@ Fields = ParamSpec("Fields")
 Result = TypeVar("Result")
 
 READ_TIMEOUT_SECONDS: Final = 10.0
-SLOW_TIMEOUT_SECONDS: Final = 120.0
-"""For actions and long reads: a preview derives every person again, and a file is written and delivered."""
+SLOW_TIMEOUT_SECONDS: Final = 200.0
+"""For actions and long reads. It exceeds the 150 seconds for which a scheduled step may run."""
 
 _PATH_PARAMETER: Final = re.compile(r"\{(\w+)(?::path)?\}")
 

@@ -60,13 +60,16 @@ class ServiceClient:
     Requests are checked by mypy and validated by the service, so a user's invalid input raises RefusedError.
     """
 
-    def __init__(self, connect: Connect, who: str = "") -> None:
+    def __init__(self, connect: Connect, who: str = "", min_timeout_seconds: float = 0.0) -> None:
         """``who`` is the name that the audit trail records for requests without a body, such as a reveal."""
         self._connect = cache(connect)
         self._who = who
+        self._min_timeout_seconds = min_timeout_seconds
 
     @classmethod
-    def over_http(cls, urls: str | Mapping[str, str], token: str, who: str = "") -> Self:
+    def over_http(
+        cls, urls: str | Mapping[str, str], token: str, who: str = "", min_timeout_seconds: float = 0.0
+    ) -> Self:
         """Return a client for running services: at one URL whatever the operation, or at a URL for each service."""
 
         def connect(service: str) -> httpx2.AsyncClient:
@@ -74,7 +77,7 @@ class ServiceClient:
             headers = {"Authorization": f"Bearer {token}"}
             return create_internal_client(base_url=url, headers=headers, timeout=READ_TIMEOUT_SECONDS)
 
-        return cls(connect, who)
+        return cls(connect, who, min_timeout_seconds)
 
     async def call(self, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs) -> Result:
         """Call an operation with the fields of its request model. Raises ServiceError."""
@@ -104,7 +107,7 @@ class ServiceClient:
                 json=values if has_json_body else None,
                 content=content,
                 headers=get_relay_headers() | ({WHO_HEADER: quote(self._who)} if self._who else {}),
-                timeout=operation.timeout_seconds,
+                timeout=max(operation.timeout_seconds, self._min_timeout_seconds),
             )
         except (httpx2.HTTPError, OSError) as error:
             raise ServiceUnavailableError(f"{service} does not answer ({describe_failure(error)})", service) from error
