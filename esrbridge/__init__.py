@@ -1,8 +1,8 @@
 """The command line and the embedded mode: the only place that wires several services together.
 
-The packages beside this one in the source tree (``services``, ``shared``, ``sandbox``) have names that others use too.
-Installed, they stand in a folder within this package (see ``pyproject.toml``). Our own processes look there first;
-everybody else looks there last, by ``esrbridge.pth``, so that nobody's own packages of these names are hidden.
+The sibling packages (``services``, ``shared``, ``sandbox``) have common names, so they are installed in a folder inside
+this package (see ``pyproject.toml``). Our own processes search it first; other programs search it last, through
+``esrbridge.pth``, so that their own packages are not shadowed.
 """
 
 import sys

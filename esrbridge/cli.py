@@ -28,7 +28,7 @@ COMMANDS: Final = {
     "resync": "retelling",
     "tell-again": "retelling",
 }
-"""In which module each command is."""
+"""The module of each command."""
 
 GROUPS: Final = {
     "dead": "dead.letters",
@@ -40,11 +40,11 @@ GROUPS: Final = {
     "completions": "completions.differences",
     "notify": "notify",
 }
-"""In which module each group of commands is."""
+"""The module of each command group."""
 
 
 class Lazy(Mapping[str, Any]):
-    """The commands by name, each read when it is used: a service's process is not to hold the code of all others."""
+    """The commands by name, imported on first use so that a service does not load every command's code."""
 
     def __init__(self) -> None:
         self._read: dict[str, Any] = {}

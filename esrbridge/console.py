@@ -1,6 +1,6 @@
-"""Serves the console of a one-shot folder, with local accounts: for a demonstration on one's own machine.
+"""Serves the console of a one-shot folder with local accounts, for a demonstration on your own machine.
 
-Run with ``python -m esrbridge.console demo``. The other services are asked through their own routes, in this process.
+Run with ``python -m esrbridge.console demo``. It calls the other services' routes in this process.
 """
 
 import asyncio
@@ -43,9 +43,9 @@ def pages_within(bridge: Bridge, clock: Clock, accounts: DemoAccounts) -> ASGIAp
 
 
 async def serve_console(folder: Path, now: datetime | None, port: int, screen: Console) -> None:
-    """Serve until told to stop, and let the bridge work meanwhile. Raises ConfigurationError.
+    """Serve until stopped, running the bridge meanwhile. Raises ConfigurationError.
 
-    When settings change, bridge and pages are made anew; who is signed in stays so.
+    A configuration change recreates the bridge and the pages; users stay signed in.
     """
     clock, password = clock_at(now), secrets.token_urlsafe(9)
     greeting = [
@@ -76,7 +76,7 @@ async def serve_console(folder: Path, now: datetime | None, port: int, screen: C
 
 
 async def _follow(config: Path, seen: Marks, server: uvicorn.Server, screen: Console) -> None:
-    """End the server once the files of the settings are not as they were seen, and say something that can be used."""
+    """Stop the server once the configuration files have changed and are valid."""
     while True:
         await asyncio.sleep(1)
         marks = await asyncio.to_thread(marks_of, seen)
@@ -93,7 +93,7 @@ async def _follow(config: Path, seen: Marks, server: uvicorn.Server, screen: Con
 
 
 async def _keep_working(bridge: Bridge, clock: Clock) -> None:
-    """Let what people do on the pages go its way: a replayed record is applied within seconds."""
+    """Process operator actions in the background, so that a replayed record is applied within seconds."""
     console = bridge.components["console"]
     notices = NoticeDesk(console.work, bridge.config, create_local_client(bridge), console.attention)
     while True:

@@ -1,8 +1,7 @@
-"""``esrbridge demo``: three nights of an invented trust, from the full file to ESR's confirmations.
+"""``esrbridge demo``: three nights of a fictional trust, from the full file to ESR's confirmations.
 
-Everything is real but the two ends: the sandbox ESR writes and answers files by its own rules, the sandbox LMS keeps
-accounts and certifications and lets its learners complete some. Both remember what they did, so that a second run finds
-everything done and changes nothing.
+Only the two ends are simulated: the sandbox ESR writes and confirms files, and the sandbox LMS stores accounts and
+certifications and simulates learners. Both persist their state, so a second run changes nothing.
 """
 
 from datetime import date, datetime, time, timedelta
@@ -51,7 +50,7 @@ async def run_demo(folder: Path, people: int, seed: int, screen: Console) -> int
 
 
 class _Story:
-    """What happens, day by day."""
+    """The demo's events, day by day."""
 
     def __init__(self, folder: Path, people: int, seed: int, screen: Console) -> None:
         self._trust = folder / VPD
@@ -93,7 +92,7 @@ class _Story:
 
 
 async def _list_certifications(bridge: Bridge) -> None:
-    """Have the LMS tell which certifications it has, as Totara does with ESR Bridge's plugin."""
+    """Publish the LMS's list of certifications, as Totara does through ESR Bridge's plugin."""
     listed = [
         ListedCertification(one.certification, one.title, "completion", f"{one.months // 12} year", "3 month")
         for one in COMPETENCES

@@ -1,8 +1,8 @@
-"""The embedded mode: the whole loop in one process, with the same handlers, tables and files as everywhere.
+"""The embedded mode: the whole pipeline in one process, with the usual handlers, tables and files.
 
-The broker is in memory and PostgreSQL comes from a wheel. The broker forgets when the process dies, so the outboxes
-keep what they published until the run is idle, and ingest sends again the records of files that do not add up yet: a
-killed run is finished by the next one.
+The broker is in memory and PostgreSQL comes from a wheel. The broker loses its messages when the process dies, so the
+outboxes retain theirs until the run is idle, and ingest resends the records of incomplete files. The next run therefore
+finishes a killed one.
 """
 
 import asyncio
@@ -48,12 +48,12 @@ __all__ = ["STATE", "Bridge", "OnProgress", "archive_of", "as_role", "open_bridg
 
 LMS_ATTEMPTS: Final = 3
 LMS_PAUSE: Final = 0.3
-"""Rounds in which an LMS may be away before a one-shot run leaves its work for the next run."""
+"""Retries of an unavailable LMS before a one-shot run leaves its work for the next run."""
 
 LMS_MAX_PAUSE_SECONDS: Final = 2.4
 
 OnProgress = Callable[[list[tuple[str, str, int, int]]], None]
-"""Told (trust, file, records accounted for, records) for each file now and then."""
+"""Called periodically with (trust, file, records accounted for, records) for each file."""
 
 
 @dataclass(slots=True)
@@ -68,9 +68,9 @@ class Bridge:
     events: dict[str, Counter[str]]
     """Events of this run by trust and type."""
     waiting_for: str = ""
-    """Code of what was away when the run ended, empty when nothing was."""
+    """The code of what was unavailable when the run ended; empty if nothing was."""
     _left: Mapping[str, int] = field(default_factory=dict)
-    """How much did not add up when records were last sent again."""
+    """The outstanding count per trust when records were last resent."""
 
     @property
     def clock(self) -> Clock:
@@ -98,9 +98,9 @@ class Bridge:
             await asyncio.gather(*consumers, *watchers, return_exceptions=True)
 
     async def _left_over(self) -> bool:
-        """Send again the records of files that do not add up although nothing is left to do; tell whether it helped.
+        """When idle, resend the records of incomplete files. Return whether anything was resent.
 
-        Nobody else works on this folder, so there is nobody to wait for.
+        No other process works on this folder, so there is nothing to wait for.
         """
         left = {trust.vpd: await self._unsettled(trust.vpd) for trust in self.config.trusts}
         if not any(left.values()) or left == self._left:
@@ -110,7 +110,7 @@ class Bridge:
         return True
 
     async def _unsettled(self, vpd: str) -> int:
-        """Return how many files of a trust do not add up, and records without a fate."""
+        """Return the number of a trust's incomplete files plus their records without an outcome."""
         async with self.readers["ingest"].trust(vpd) as connection:
             files = await ingest_store.overview(connection, vpd)
         at_work = [one for one in files if one["status"] in ("ready", "splitting", "split")]
@@ -120,7 +120,7 @@ class Bridge:
         return len(at_work) + sum(int(one["records"]) for one in at_work) - settled
 
     async def recover(self) -> None:
-        """Pick up what a killed run had on its broker, and try every LMS at once: nobody else works on this folder."""
+        """Recover a killed run's messages and clear every LMS's backoff. No other process uses this folder."""
         for part in self.components.values():
             await part.work.outbox.reopen()
         async with self.components["outbound"].work.engine.begin() as connection:
@@ -234,7 +234,7 @@ async def open_bridge(
 
 
 def _passes(codes: Iterable[str]) -> bool:
-    """Whether something waits that may be there again in a moment."""
+    """Whether any code is for a temporarily unavailable LMS."""
     return any(code == LmsUnavailableError.code for code in codes)
 
 

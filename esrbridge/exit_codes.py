@@ -1,4 +1,4 @@
-"""Exit codes: all well; dead letters, or files held, quarantined or refused; could not run."""
+"""Exit codes: success; dead letters, or files held, quarantined or refused; could not run."""
 
 from typing import Final
 

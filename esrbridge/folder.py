@@ -1,4 +1,4 @@
-"""A one-shot folder: what stands in it, who may work on it, and what time it is there."""
+"""A one-shot folder's layout, lock and clock."""
 
 import fcntl
 import os
@@ -22,7 +22,7 @@ NOW: Final = "ESRBRIDGE_NOW"
 """Stops the business clock for every command, as it does for the services: for rehearsals only."""
 
 NAMED: Final = 20
-"""Trusts that an error names at most."""
+"""The maximum number of trusts listed in an error."""
 
 
 def archive_of(folder: Path) -> Path:
@@ -31,9 +31,9 @@ def archive_of(folder: Path) -> Path:
 
 
 def clock_at(now: datetime | None) -> Clock:
-    """Return a clock that stands still at ``now``, or where ``ESRBRIDGE_NOW`` says; otherwise the machine's.
+    """Return a clock fixed at ``now`` or ``ESRBRIDGE_NOW``, or else the system clock.
 
-    Raises ConfigurationError when that is no moment.
+    Raises ConfigurationError if the variable is not a timestamp.
     """
     if now is None and (said := os.environ.get(NOW)):
         try:
@@ -67,9 +67,9 @@ def _vpds(config: BridgeConfig) -> str:
 
 @contextmanager
 def alone(folder: Path) -> Iterator[None]:
-    """Keep other commands off a folder: each has a broker of its own and would not see what this one is about.
+    """Lock a folder against other commands, which have their own brokers and would miss this one's messages.
 
-    The system lets go of the lock when the process ends, however it ends. Raises ConfigurationError.
+    The operating system releases the lock however the process ends. Raises ConfigurationError.
     """
     state = folder / STATE
     state.mkdir(parents=True, exist_ok=True)

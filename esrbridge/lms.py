@@ -19,7 +19,7 @@ IN_PROCESS: Final = "in-process:"
 """``lms.url`` beginning so names the sandbox LMS's state file, relative to the one-shot folder."""
 
 ACCEPTED: Final = ".token"
-"""Ending of the file, beside that of the state, that holds the token which such an LMS accepts, where it wants one."""
+"""The suffix of an optional file, next to the state file, with the token that this LMS accepts."""
 
 _TOKEN: Final = "in-process"  # noqa: S105 - both ends are this process
 
@@ -38,7 +38,7 @@ async def embedded_site(trust: TrustConfig, files: Path, clock: Clock, records: 
 
 
 class Door(httpx2.AsyncBaseTransport):
-    """Lets in who has the token that stands in a file just now; where there is no such file, everybody in here."""
+    """Requires the token currently stored in a file, or the in-process token if there is no file."""
 
     def __init__(self, behind: httpx2.AsyncBaseTransport, accepts: Path) -> None:
         self._behind = behind

@@ -1,4 +1,4 @@
-"""The books of all services' nights, without the services."""
+"""The run histories of all services' scheduled tasks, without starting the services."""
 
 from typing import Final
 
@@ -31,11 +31,11 @@ STEPS: Final[dict[str, tuple[MetaData, tuple[When, ...]]]] = {
     "outbound": (outbound.METADATA, (_completion_file,)),
     "confirmations": (confirmations.METADATA, (confirmations_nightly.answers_due,)),
 }
-"""The steps of each service that has any; its wiring gives them their work."""
+"""The scheduled steps of each service that has any. The service's wiring supplies their work."""
 
 
 def night_books(config: BridgeConfig, clock: Clock) -> dict[str, NightBook]:
-    """Return the book of each service's nights."""
+    """Return each service's run history."""
     books = {}
     for service, (metadata, steps) in STEPS.items():
         of_trusts = [(trust.vpd, when(trust)) for trust in config.trusts for when in steps]

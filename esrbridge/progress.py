@@ -1,4 +1,4 @@
-"""Progress bars: one per file, filling as its records get their fates."""
+"""Progress bars: one per file, filling as its records get their outcomes."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,4 +1,4 @@
-"""The tables of a one-shot folder, for questions: no service is at work, so an answer costs little."""
+"""Queries a one-shot folder's tables cheaply, without starting the services."""
 
 import secrets
 from collections.abc import Awaitable, Callable, Mapping
@@ -21,7 +21,7 @@ Answer = TypeVar("Answer")
 
 @dataclass(frozen=True, slots=True)
 class Tables:
-    """What can be seen of a folder's bridge while it stands still."""
+    """A view of a folder's bridge while it is not running."""
 
     config: BridgeConfig
     folder: Path

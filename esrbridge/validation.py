@@ -1,6 +1,6 @@
 """``esrbridge validate``: checks files offline, changes nothing, and never shows a value.
 
-Faults are handed on as they are found, so that a file with a million of them needs no more memory than a sound one.
+Errors are reported as they are found, so a file with a million of them needs no more memory than a valid one.
 """
 
 import json
@@ -21,22 +21,22 @@ from shared.lms.files import LmsProfile, LmsValidation, is_lms_profile, load_lms
 from shared.saved.names import is_passed_over
 
 PASSED_OVER: Final = "passed over"
-"""Status of what is not checked, because the bridge would not take it either; it does not make the result bad."""
+"""The status of an entry that the bridge would ignore. It does not fail the validation."""
 
 
 class Outlet(Protocol):
-    """Where results go."""
+    """Receives validation results."""
 
     def begin(self, name: str) -> None:
         """A file is about to be checked."""
         ...
 
     def fault(self, fault: Fault) -> None:
-        """Something is wrong with it."""
+        """Report a validation error."""
         ...
 
     def end(self, result: dict[str, Any]) -> None:
-        """It was checked."""
+        """Report the file's result."""
         ...
 
 
@@ -136,7 +136,7 @@ def _result(file: Path, profile: str, found: Validation | LmsValidation) -> dict
 
 
 class TextOutlet:
-    """Prints each fault when it is found, and then what came of the file."""
+    """Prints each error as it is found, then the file's result."""
 
     def __init__(self) -> None:
         self._told = 0
@@ -147,7 +147,7 @@ class TextOutlet:
         typer.echo(name)
 
     def fault(self, fault: Fault) -> None:
-        """Print where it is, what it is and how to mend it."""
+        """Print the error's location, description and advice."""
         self._told += 1
         where = f"line {fault.line}" + (f", {fault.column}" if fault.column else "")
         typer.echo(f"  {where}: {fault.code}: {fault.text}. {advice(fault.code)}")

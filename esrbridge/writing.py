@@ -1,4 +1,4 @@
-"""Files that somebody is still writing into a folder when a run begins: it waits for them."""
+"""Waits for files that are still being written to a folder when a run begins."""
 
 import fcntl
 import os

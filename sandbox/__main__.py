@@ -18,7 +18,7 @@ from shared.saved.secrets import read_secret
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Run one command; returns 0, or 2 when it could not run."""
+    """Run one command. Return 0, or 2 if it could not run."""
     given = _parser().parse_args(arguments)
     try:
         for line in given.run(given):

@@ -1,7 +1,7 @@
-"""The competences of the invented trust and the certifications of the invented LMS that stand for them.
+"""The simulated trust's ESR competences and their equivalent LMS certifications.
 
-The subjects are the eleven of the Core Skills Training Framework (CSTF). Periods differ between public sources and
-change with time; the ones here serve the sandbox only.
+The subjects are the eleven of the Core Skills Training Framework (CSTF). Renewal periods differ between public sources
+and change over time; these are for the sandbox only.
 """
 
 from dataclasses import dataclass
@@ -10,10 +10,10 @@ from typing import Final
 
 @dataclass(frozen=True, slots=True)
 class Competence:
-    """One competence: its ESR name (``{vpd}`` stands for the trust), how long it lasts, and who holds it.
+    """An ESR competence with its validity period. ``{vpd}`` in the name is replaced by the trust's VPD.
 
-    ``certification`` is the LMS idnumber, None when the LMS has none and the learning becomes evidence there.
-    ``held_by`` is the share of employees who hold it.
+    ``certification`` is the LMS idnumber, or None if the LMS has no equivalent and records evidence instead.
+    ``held_by`` is the share of employees who have the competence.
     """
 
     competence_id: str
@@ -24,7 +24,7 @@ class Competence:
 
     @property
     def title(self) -> str:
-        """The name as people use it, which the LMS's certification has too."""
+        """The short name, which is also the name of the LMS certification."""
         return self.name.split("|")[2]
 
 

@@ -1,4 +1,4 @@
-"""One sqlite file per sandbox: every change is one transaction, so a killed process leaves the old state or the new."""
+"""SQLite storage for a simulator. Each change is one transaction, so a killed process leaves a consistent state."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -14,10 +14,11 @@ BUSY_SECONDS: Final = 30.0
 
 @contextmanager
 def transaction(state: Path) -> Iterator[sqlite3.Connection]:
-    """Open the state for one transaction: committed when the block ends well, rolled back when it raises."""
+    """Open the database for one transaction: commit on success, roll back on an exception."""
     with closing(sqlite3.connect(state, timeout=BUSY_SECONDS, isolation_level=None)) as connection:
         connection.row_factory = sqlite3.Row
-        connection.execute("pragma synchronous = off")  # outlives a killed process; a lost machine ends a sandbox
+        # survives a killed process; a sandbox need not survive power loss
+        connection.execute("pragma synchronous = off")
         connection.execute("begin immediate")
         try:
             yield connection
@@ -28,9 +29,9 @@ def transaction(state: Path) -> Iterator[sqlite3.Connection]:
 
 
 def create(state: Path, schema: str, settings: dict[str, str]) -> None:
-    """Create the tables that are missing and fix the settings a state was made with.
+    """Create any missing tables and record the settings that the database was created with.
 
-    Raises ConfigurationError when the file was made with other settings: it belongs to another trust or seed.
+    Raises ConfigurationError if the file was created with other settings, such as another trust or seed.
     """
     state.parent.mkdir(parents=True, exist_ok=True)
     with transaction(state) as connection:

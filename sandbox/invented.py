@@ -1,6 +1,6 @@
-"""Invented people. No name, number or address here belongs to anybody.
+"""Generates fictional people.
 
-NI numbers use the never-issued prefix ``QQ`` and every e-mail domain ends in ``.example``. Some names hold accents,
+NI numbers use the never-issued prefix ``QQ`` and every e-mail domain ends in ``.example``. Some names contain accents,
 hyphens and apostrophes, all within ISO-8859-1.
 """
 
@@ -24,7 +24,7 @@ _TITLES: Final = ("Mr.", "Mrs.", "Ms.", "Miss", "Dr.")
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """Who an invented person is. ``slug`` is the plain-ASCII stem of e-mail addresses, unique within a trust."""
+    """A fictional person's details. ``slug`` is the ASCII local part of their e-mail address, unique in a trust."""
 
     title: str
     first_name: str
@@ -35,12 +35,12 @@ class Identity:
 
 
 def dice_for(*purpose: object) -> random.Random:
-    """Return a source of chance that gives the same throws for the same purpose, on every machine."""
+    """Return a random generator that gives the same sequence for the same arguments on every machine."""
     return random.Random("|".join(map(str, purpose)))  # noqa: S311 - repeatable on purpose, nothing secret
 
 
 def last_name(dice: random.Random) -> str:
-    """Invent a last name; about one in twelve is hard on naive readers."""
+    """Generate a last name. About one in twelve has punctuation or accents, to exercise parsers."""
     if dice.random() < 0.08:
         return dice.choice(_SPECIAL)
     return dice.choice(_STEMS) + dice.choice(_ENDINGS)
@@ -53,7 +53,7 @@ def ascii_slug(*names: str) -> str:
 
 
 def identity(dice: random.Random, number: int) -> Identity:
-    """Invent the person with this number within the trust."""
+    """Generate the person with this number in the trust."""
     first, last = dice.choice(_FIRST), last_name(dice)
     born = date(1960, 1, 1) + timedelta(days=dice.randrange(44 * 365))
     ni_number = f"QQ{number % 1_000_000:06d}{'ABCD'[number % 4]}"

@@ -1,4 +1,4 @@
-"""The sandbox's Moodle and Totara at the command line: ``python -m sandbox moodle|totara``."""
+"""Commands that run the Moodle and Totara simulators: ``python -m sandbox moodle|totara``."""
 
 import argparse
 import time
@@ -14,13 +14,13 @@ from sandbox.totara import http as totara_http
 from sandbox.totara.site import SandboxTotara
 
 KNOWN: Final = "known-account"
-"""Idnumber of the account that is there from the beginning, for ``lms.moodle.known_user``."""
+"""Idnumber of an account that always exists, for ``lms.moodle.known_user``."""
 
 MENU: Final = ("TEMP", "PERM")
 
 
 def add_commands(commands: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
-    """Add the commands of either product."""
+    """Add the Moodle and Totara commands."""
     moodle = commands.add_parser("moodle", help="serve a Moodle site over HTTP")
     moodle.set_defaults(run=_moodle)
     totara = commands.add_parser("totara", help="serve a Totara site's GraphQL API over HTTP")

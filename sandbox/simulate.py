@@ -1,4 +1,4 @@
-"""ESR files of any number of invented trusts, the same for the same seed."""
+"""Generates ESR files for any number of fictional trusts, reproducibly from a seed."""
 
 from datetime import date, timedelta
 from pathlib import Path
@@ -15,9 +15,9 @@ _MOST_TRUSTS: Final = 99
 def simulate(folder: Path, *, trusts: int, people: int, days: int, seed: int, start: date) -> list[str]:
     """Write one full file and ``days`` changes files for each trust, and return the VPDs: 901, 902, ...
 
-    The files go to ``folder/<vpd>/from-esr``, the state to ``folder/<vpd>/sandbox-esr.sqlite``. The full file's window
-    ends at 00:00 of ``start``. Run again with the same arguments it changes nothing. Raises ConfigurationError for
-    more trusts than there are numbers, or when a state was made with another seed.
+    The files go to ``folder/<vpd>/from-esr`` and the state to ``folder/<vpd>/sandbox-esr.sqlite``. The full file's
+    window ends at 00:00 on ``start``. Idempotent. Raises ConfigurationError for more trusts than there are VPDs, or if
+    the state was created with another seed.
     """
     if not 0 <= trusts <= _MOST_TRUSTS:
         raise ConfigurationError(f"Between 0 and {_MOST_TRUSTS} trusts can be simulated, not {trusts}.")
@@ -33,5 +33,5 @@ def simulate(folder: Path, *, trusts: int, people: int, days: int, seed: int, st
 
 
 def mappings() -> list[dict[str, str]]:
-    """Return which LMS certification stands for which ESR competence, as a trust's ``bridge.yaml`` says it."""
+    """Return the certification-to-competence mappings in the form that ``bridge.yaml`` uses."""
     return [{"competence": name, "certification": idnumber} for idnumber, name in CATALOGUE]

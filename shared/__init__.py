@@ -1,1 +1,1 @@
-"""What every service agrees on: the language of ESR's files, messages, storage, settings and telemetry."""
+"""Code that all services share, in layers; docs/architecture.md lists them."""

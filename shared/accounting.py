@@ -1,16 +1,16 @@
-"""What became of each line of each file: the vocabulary of fates, and the rules by which they are kept.
+"""The outcome (``Fate``) of each line of each file, and the rules for storing outcomes.
 
-A file adds up when every data record has a fate:
-``records = applied + unchanged + superseded + parked + ignored + dead-lettered``.
+A file is complete when every data record has an outcome: ``records = applied + unchanged + superseded + parked +
+ignored + dead-lettered``.
 
-Each line has one *owner*, the service its record type is routed to. The owner writes the fate in the same
-transaction as the effect, with a *revision* that grows when a fate changes (parked, later applied). Whoever hears
-of fates keeps the highest revision per line, so outcomes may arrive late, twice or in any order. Revision 0 is
-for those who speak for the owner when it never got to speak (a record refused by ingest, a message that the broker
-dead-lettered); the owner's word, revision 1 or more, stands above it.
+Each line has one *owner*, the service that its record type is routed to. The owner writes the outcome in the same
+transaction as the effect, with a *revision* that increases when the outcome changes (parked, later applied). Consumers
+keep the highest revision per line, so outcomes may arrive late, twice or out of order. Revision 0 is for outcomes
+recorded on the owner's behalf (a record refused by ingest, a message that the broker dead-lettered); the owner's own,
+revision 1 or more, take precedence.
 
-Fates are stored two bytes a line (fate, revision) in blocks of ``BLOCK`` lines, which also serve as the inbox:
-a redelivered record finds its fate settled.
+Outcomes are stored as two bytes a line (outcome, revision) in blocks of ``BLOCK`` lines. The blocks also serve as the
+inbox for deduplication: a redelivered record finds that its outcome is final.
 """
 
 from collections import Counter
@@ -22,16 +22,16 @@ from typing import Final
 import msgspec
 
 BLOCK: Final = 512
-"""Lines in a block. Two bytes a line keep a block at 1 KiB: one small row, never moved out of line by PostgreSQL."""
+"""Lines per block. At two bytes a line, a block is 1 KiB: small enough that PostgreSQL never TOASTs it."""
 
 MAX_REVISION: Final = 255
 
 Range = tuple[int, int, int, int]
-"""Neighbouring lines of one fate: the first, the last, fate and revision."""
+"""Consecutive lines with one outcome: first line, last line, outcome and revision."""
 
 
 class Fate(IntEnum):
-    """What became of one line. The high nibble is the class that is summed, the low nibble the named rule."""
+    """The outcome of one line. The high nibble is the group that is summed, the low nibble the specific rule."""
 
     PENDING = 0x00
     APPLIED = 0x10
@@ -49,17 +49,17 @@ class Fate(IntEnum):
 
     @property
     def group(self) -> str:
-        """The class that is summed: ``pending``, ``applied`` ... ``dead_lettered``."""
+        """The group that is summed: ``pending``, ``applied`` ... ``dead_lettered``."""
         return GROUPS[self >> 4]
 
     @property
     def settled(self) -> bool:
-        """Whether this fate is final. Parked and dead-lettered lines may still be applied later."""
+        """Whether this outcome is final. Parked and dead-lettered lines may still be applied later."""
         return self >> 4 in (1, 2, 3, 5)
 
     @property
     def reason(self) -> str:
-        """One sentence for an operator."""
+        """An explanation for operators."""
         return REASONS[self]
 
 
@@ -74,7 +74,7 @@ WORDS: Final = {
     "dead_lettered": "failed",
     "pending": "at work",
 }
-"""What operators call the groups."""
+"""The name of each group for operators."""
 
 REASONS: Final = {
     Fate.PENDING: "not handled yet",
@@ -94,7 +94,7 @@ REASONS: Final = {
 
 
 class LineFate(msgspec.Struct, frozen=True, gc=False):
-    """The fate of one line, as one statement of its owner."""
+    """The outcome of one line, at one revision."""
 
     line: int
     fate: Fate
@@ -106,7 +106,7 @@ _BY_NUMBER: Final = {int(fate): fate for fate in Fate}
 
 @dataclass(slots=True)
 class Block:
-    """The fates of ``BLOCK`` lines of one file: lines ``index * BLOCK + 1`` to ``(index + 1) * BLOCK``."""
+    """The outcomes of ``BLOCK`` lines of one file: lines ``index * BLOCK + 1`` to ``(index + 1) * BLOCK``."""
 
     index: int
     cells: bytearray
@@ -117,21 +117,21 @@ class Block:
         return cls(index, bytearray(2 * BLOCK))
 
     def get(self, line: int) -> LineFate:
-        """Return the fate held for ``line``."""
+        """Return the stored outcome and revision of ``line``."""
         cell = 2 * (line - 1 - self.index * BLOCK)
         return LineFate(line, _BY_NUMBER[self.cells[cell]], self.cells[cell + 1])
 
     def fate(self, line: int) -> Fate:
-        """Return what became of ``line``."""
+        """Return the outcome of ``line``."""
         return _BY_NUMBER[self.cells[2 * (line - 1 - self.index * BLOCK)]]
 
     def decide(self, line: int, fate: Fate) -> LineFate:
-        """Record the owner's fate for ``line`` and return what now stands.
+        """Record the owner's outcome for ``line`` and return the stored result.
 
-        A settled fate never changes, so that a redelivered record cannot undo what a later one settled.
+        A final outcome never changes, so that a redelivered record cannot undo a later one.
         """
         cell = 2 * (line - 1 - self.index * BLOCK)
-        if not (self.cells[cell] or self.cells[cell + 1]):  # nearly always: nobody has spoken of it yet
+        if not (self.cells[cell] or self.cells[cell + 1]):  # the usual case: no outcome yet
             self.cells[cell], self.cells[cell + 1] = fate, 1
             return LineFate(line, fate, 1)
         held = self.get(line)
@@ -142,7 +142,7 @@ class Block:
         return decided
 
     def adopt(self, said: LineFate) -> LineFate | None:
-        """Take over what the owner said; return the fate that was replaced, or None when nothing changed."""
+        """Apply an outcome that the owner published; return the one it replaced, or None if nothing changed."""
         held = self.get(said.line)
         old = said.revision <= held.revision and not (said.revision == MAX_REVISION and said.fate is not held.fate)
         if old and held.fate is not Fate.PENDING:
@@ -151,17 +151,17 @@ class Block:
         return held
 
     def adopt_range(self, lines: Range) -> Counter[Fate]:
-        """Take over what the owner said of lines of this block; return how many fates of which kind were replaced."""
+        """Apply a published range of outcomes in this block; return the counts of the outcomes it replaced."""
         first, last, fate, revision = lines
         begin, end = 2 * (first - 1 - self.index * BLOCK), 2 * (last - self.index * BLOCK)
-        if not any(self.cells[begin:end]):  # nearly always: nobody has spoken of them yet
+        if not any(self.cells[begin:end]):  # the usual case: no outcomes yet
             self.cells[begin:end] = bytes((fate, revision)) * (last - first + 1)
             return Counter({Fate.PENDING: last - first + 1})
         said = (self.adopt(LineFate(line, _BY_NUMBER[fate], revision)) for line in range(first, last + 1))
         return Counter(held.fate for held in said if held is not None)
 
     def lines(self) -> Iterator[LineFate]:
-        """Yield every line that has a fate."""
+        """Yield every line that has an outcome."""
         first = self.index * BLOCK + 1
         for offset in range(BLOCK):
             if self.cells[2 * offset]:
@@ -179,14 +179,14 @@ def block_of(line: int) -> int:
 
 
 def by_block(lines: Range) -> Iterator[tuple[int, Range]]:
-    """Yield the parts of a range that lie in one block each, with the block's index."""
+    """Split a range at block boundaries, and yield each part with its block's index."""
     first, last, fate, revision = lines
     for index in range(block_of(first), block_of(last) + 1):
         yield index, (max(first, index * BLOCK + 1), min(last, (index + 1) * BLOCK), fate, revision)
 
 
 def to_ranges(fates: Iterable[LineFate]) -> list[Range]:
-    """Fold line fates into ``(first line, last line, fate, revision)``: neighbours that agree travel as one."""
+    """Compress outcomes into ``(first line, last line, outcome, revision)`` ranges."""
     ranges: list[Range] = []
     for said in sorted(fates, key=lambda one: one.line):
         if ranges and ranges[-1][1:] == (said.line - 1, said.fate, said.revision):
@@ -204,7 +204,7 @@ def from_ranges(ranges: Iterable[Range]) -> Iterator[LineFate]:
 
 
 def summary(counts: Counter[Fate]) -> dict[str, int]:
-    """Sum fates by group: every group of the accounting identity, zero when it did not occur."""
+    """Sum outcomes by group. Every group of the accounting identity is present, with zero if it did not occur."""
     sums = dict.fromkeys(GROUPS[1:], 0)
     for fate, number in counts.items():
         if fate is not Fate.PENDING:

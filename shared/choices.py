@@ -1,5 +1,6 @@
-"""Words and limits that the command line and the HTTP routes take alike. Kept apart from services, so that a command
-can tell what it takes without reading them.
+"""Values and limits shared by the command line and the HTTP routes.
+
+They are kept apart from the services so that a command can build its help without importing them.
 """
 
 from typing import Final, Literal
@@ -7,26 +8,26 @@ from typing import Final, Literal
 FileStatus = Literal[
     "received", "checked", "held", "quarantined", "refused", "discarded", "ready", "splitting", "split", "complete"
 ]  # fmt: skip
-"""Where a file stands."""
+"""The status of a file."""
 
 LetterState = Literal["open", "replayed", "resolved", "discarded"]
-"""Where a dead letter stands."""
+"""The state of a dead letter."""
 
 ComplianceBy = Literal["trust", "organisation", "staff-group", "subject"]
-"""What figures of compliance are for."""
+"""How compliance statistics are grouped."""
 
 ComplianceStatus = Literal[
     "compliant", "due_30", "due_60", "due_90", "expired", "never", "valid", "due", "lacking", "all"
 ]  # fmt: skip
-"""A status, or several: ``valid`` are the first four, ``lacking`` the last two."""
+"""One status or a group: ``valid`` is the first four, and ``lacking`` is ``expired`` and ``never``."""
 
 PAGE: Final = 100
-"""Rows of a list, unless said."""
+"""Default number of rows in a list."""
 MOST_ROWS: Final = 1_000
-"""Rows of a list at most."""
+"""Maximum number of rows in a list."""
 MOST_LIVES: Final = 200
-"""Completions of a page of the ledger at most; each comes with all its items and answers."""
+"""Maximum completions per page of the ledger. Each includes all its items and confirmations."""
 MOST_PEOPLE: Final = 1_000_000
-"""Rows of a list behind figures of compliance at most: what a sheet of Excel holds."""
+"""Maximum rows in a compliance list: what fits on an Excel sheet."""
 MOST_FAULTS: Final = 10_000
-"""Faults of a file that ``esrbridge validate --json`` lists, unless said."""
+"""Default number of errors that ``esrbridge validate --json`` lists."""

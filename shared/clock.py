@@ -1,6 +1,6 @@
-"""Business time is a value: every rule that depends on "today" is given a clock.
+"""The business clock, which is passed to every rule that depends on the date.
 
-ESR's days are UK days, so Europe/London decides what a day is; a day may have 23 or 25 hours.
+ESR's days are UK days, so Europe/London defines a day, which may have 23 or 25 hours.
 """
 
 from dataclasses import dataclass
@@ -12,10 +12,10 @@ LONDON = ZoneInfo("Europe/London")
 
 
 class Clock(Protocol):
-    """Tells business time."""
+    """A source of business time."""
 
     def now(self) -> datetime:
-        """Return the present moment, aware, in Europe/London."""
+        """Return the current time, timezone-aware, in Europe/London."""
         ...
 
     def today(self) -> date:
@@ -27,7 +27,7 @@ class SystemClock:
     """The machine's clock."""
 
     def now(self) -> datetime:
-        """Return the present moment in Europe/London."""
+        """Return the current time in Europe/London."""
         return datetime.now(UTC).astimezone(LONDON)
 
     def today(self) -> date:
@@ -37,20 +37,20 @@ class SystemClock:
 
 @dataclass(slots=True)
 class FixedClock:
-    """A clock that stands still until it is set: for one-shot runs with ``--now`` and for simulations."""
+    """A clock that changes only when it is set, for one-shot runs with ``--now`` and for simulations."""
 
     moment: datetime
 
     def __post_init__(self) -> None:
-        """Read a naive moment as UK local time."""
+        """Treat a naive time as UK local time."""
         self.set(self.moment)
 
     def now(self) -> datetime:
-        """Return the moment that was set, in Europe/London."""
+        """Return the time that was set, in Europe/London."""
         return self.moment
 
     def today(self) -> date:
-        """Return the date of the moment that was set."""
+        """Return the date of the time that was set."""
         return self.moment.date()
 
     def set(self, moment: datetime) -> None:

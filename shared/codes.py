@@ -1,7 +1,6 @@
-"""Codes of failures: each with a short meaning, and a sentence that tells an operator how to mend it.
+"""Error codes, each with a short meaning and advice for operators.
 
-File and record codes of ESR's language stand in ``shared.esr.faults``; this module holds the rest, and finds any of
-them. ``docs/codes.md`` lists all.
+ESR's file and record codes are in ``shared.esr.faults``; this module has the rest. ``docs/codes.md`` lists them all.
 """
 
 from enum import StrEnum
@@ -14,7 +13,7 @@ class Code(StrEnum):
     advice: str
 
     def __new__(cls, value: str, meaning: str, advice: str) -> "Code":
-        """Make a member from its three parts."""
+        """Create a member from its value, meaning and advice."""
         member = str.__new__(cls, value)
         member._value_ = value
         member.meaning = meaning
@@ -23,7 +22,7 @@ class Code(StrEnum):
 
 
 class LmsCode(Code):
-    """What can be wrong with a completion file or a request of the LMS, or with one completion."""
+    """Errors and warnings about a completion file, an HTTP request from the LMS, or one completion."""
 
     L001 = (
         "L001",
@@ -172,7 +171,7 @@ class AccountCode(Code):
 
 
 class MessageCode(Code):
-    """What can be wrong with a message, whatever it speaks of."""
+    """Errors that any message can have."""
 
     R900 = (
         "R900",
@@ -212,7 +211,7 @@ class MessageCode(Code):
 
 
 class CompletionCode(Code):
-    """Why a completion is not with ESR, where it is not ESR that says so: it waits, is withheld, or is a case."""
+    """The bridge's own reasons why a completion is not in ESR: it is waiting, withheld, or needs attention."""
 
     O101 = (
         "O101",
@@ -252,7 +251,7 @@ class CompletionCode(Code):
 
 
 class ConfirmationCode(Code):
-    """What can be odd about an answer of ESR to a completion file: the reason of a ``ConfirmationUnmatched``."""
+    """Anomalies in ESR's confirmation of a completion file; the reason of a ``ConfirmationUnmatched``."""
 
     C101 = (
         "C101",

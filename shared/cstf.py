@@ -1,8 +1,8 @@
-"""The subjects of the Core Skills Training Framework (CSTF), and how to read one from a competence's national name.
+"""The subjects of the Core Skills Training Framework (CSTF), and a parser for national competence names.
 
-National names have the form ``NHS|CSTF|<subject> - Level n - p Years|``. The official list of names is not public, and
-names change in the life of a subject, so a name is read by rules: subject, level, further words and period, each of
-which may be missing but the subject. A trust's own list (``shared.config.mappings``) takes what the rules do not know.
+National names have the form ``NHS|CSTF|<subject> - Level n - p Years|``. The official list is not public and names
+change over time, so a name is parsed into subject, level, topic and period; only the subject is required. A trust's own
+list (``shared.config.mappings``) covers names that the parser does not recognise.
 """
 
 import re
@@ -25,7 +25,7 @@ SUBJECTS: Final[dict[str, str]] = {
     "safeguarding adults": "safeguarding_adults",
     "safeguarding children": "safeguarding_children",
 }
-"""The eleven subjects of CSTF England: how a national name writes each, in lower case, and its key here."""
+"""The eleven subjects of CSTF England, from their lower-case spelling in national names to their keys."""
 
 _REMARK: Final = re.compile(r"\s*\([^)]*\)")
 _LEVEL: Final = re.compile(r"levels?\s+(.+)", re.IGNORECASE)
@@ -35,16 +35,16 @@ _BASIC: Final = "basic prevent awareness"
 
 @dataclass(frozen=True, slots=True)
 class CoreSkill:
-    """What a national name says."""
+    """A parsed national competence name."""
 
     subject: str
     """A value of ``SUBJECTS``."""
     level: str
-    """``1``, ``2``, ``3-5``, ``basic``; ``1`` where the name has none, as subjects of one level have it."""
+    """``1``, ``2``, ``3-5`` or ``basic``. It is ``1`` if the name has no level."""
     topic: str = ""
-    """Further words: ``Adult Basic Life Support`` is another level 2 than ``Paediatric Basic Life Support``."""
+    """Distinguishes variants of a level, such as ``Adult Basic Life Support`` and ``Paediatric Basic Life Support``."""
     period: str = ""
-    """How long it lasts, as ``3 years``; empty where the name does not say."""
+    """The validity period, such as ``3 years``; empty if the name has none."""
 
     @property
     def kind(self) -> tuple[str, str, str]:
@@ -54,7 +54,7 @@ class CoreSkill:
 
 @lru_cache(maxsize=4096)
 def subject_of(name: str) -> CoreSkill | None:
-    """Read a competence's national name; None when it is of none of the eleven subjects."""
+    """Parse a national competence name; return None if it is not one of the eleven subjects."""
     if not name.startswith(PREFIX):
         return None
     head, *parts = [part.strip() for part in name.removeprefix(PREFIX).rstrip("|").split(" - ")]
@@ -75,7 +75,7 @@ def subject_of(name: str) -> CoreSkill | None:
 
 
 def _short(said: str) -> str:
-    """``3, 4 & 5`` becomes ``3-5``; a level that is no numbers stays as it is."""
+    """Shorten ``3, 4 & 5`` to ``3-5``. A level without numbers is only lower-cased."""
     numbers = re.findall(r"\d+", said)
     if not numbers:
         return said.casefold()

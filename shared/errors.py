@@ -1,14 +1,14 @@
-"""The one tree of errors.
+"""The exception hierarchy.
 
-Every failure has a stable ``code``, says whether trying again can help (``retryable``), and carries a sentence an
-operator can act on. No message here may hold personal data: callers pass ids, line numbers and column names only.
+Every error has a stable ``code``, a ``retryable`` flag and a message (``sentence``) that an operator can act on.
+Messages must not contain personal data: pass only ids, line numbers and column names.
 """
 
 from typing import ClassVar
 
 
 class BridgeError(Exception):
-    """Root of all errors raised on purpose.
+    """Base class of all errors that the bridge raises deliberately.
 
     ``str(error)`` is ``"<code>: <sentence>"`` and is safe to log.
     """
@@ -25,19 +25,19 @@ class BridgeError(Exception):
 
 
 class ConfigurationError(BridgeError):
-    """Settings or ``bridge.yaml`` are wrong; a person has to change them before the program can start."""
+    """The settings or ``bridge.yaml`` are invalid, and must be corrected before the program can start."""
 
     code = "CONFIGURATION"
 
 
 class BackendUnavailableError(BridgeError):
-    """PostgreSQL or RabbitMQ could not be started or found on this machine; the sentence says what to install."""
+    """PostgreSQL or RabbitMQ could not be found or started on this machine; the message says what to install."""
 
     code = "BACKEND_UNAVAILABLE"
 
 
 class TransientError(BridgeError):
-    """Something outside is down or slow. Work waits and is tried again; nothing is dead-lettered for it."""
+    """An external system is down or slow. The work is retried, and nothing is dead-lettered."""
 
     code = "TRANSIENT"
     retryable = True
@@ -45,13 +45,13 @@ class TransientError(BridgeError):
     def __init__(self, sentence: str, *, retry_after_seconds: float | None = None, finding: str = "") -> None:
         super().__init__(sentence)
         self.retry_after_seconds = retry_after_seconds
-        """How long the other side asked to be left alone, if it did."""
+        """The delay that the server requested, if any."""
         self.finding = finding
-        """The code of a cause that will not pass without a person, such as a certificate that is not trusted."""
+        """The code of a cause that needs a person to fix it, such as an untrusted certificate."""
 
 
 class BrokerUnavailableError(TransientError):
-    """The broker did not answer in time, closed the connection, or blocks publishers."""
+    """The broker timed out, closed the connection, or is blocking publishers."""
 
     code = "BROKER_UNAVAILABLE"
 
@@ -63,13 +63,13 @@ class BrokerRefusedError(TransientError):
 
 
 class DatabaseUnavailableError(TransientError):
-    """PostgreSQL cannot be reached, is starting or stopping, or did not answer in time."""
+    """PostgreSQL cannot be reached, is starting or stopping, or timed out."""
 
     code = "DATABASE_UNAVAILABLE"
 
 
 class DatabaseBusyError(DatabaseUnavailableError):
-    """A statement lost a race: against a lock, another transaction, its own time limit, or a migration."""
+    """A statement conflicted with a lock, another transaction or a migration, or exceeded its timeout."""
 
     code = "DATABASE_BUSY"
 
@@ -81,9 +81,9 @@ class DatabaseFullError(DatabaseUnavailableError):
 
 
 class DatabaseReadOnlyError(DatabaseUnavailableError):
-    """The database takes no changes: it is a standby, as after a failover, or was set to read only.
+    """The database is read-only, for example a standby after a failover.
 
-    New connections are made until one reaches a server that takes changes.
+    The bridge reconnects until it reaches a writable server.
     """
 
     code = "DATABASE_READ_ONLY"
@@ -96,40 +96,40 @@ class DatabaseNotMigratedError(DatabaseUnavailableError):
 
 
 class DatabaseRefusedError(DatabaseUnavailableError):
-    """PostgreSQL refuses the login, or it lacks a right, or the certificate is not trusted. A person has to mend it."""
+    """PostgreSQL rejected the login, a privilege is missing, or the certificate is not trusted. Needs an operator."""
 
     code = "DATABASE_REFUSED"
 
 
 class DatabasePoolingError(DatabaseUnavailableError):
-    """A pooler before PostgreSQL mixes up prepared statements. Set it to session pooling (docs/postgresql.md)."""
+    """A connection pooler is mixing up prepared statements. Set it to session pooling (docs/postgresql.md)."""
 
     code = "DATABASE_POOLING"
 
 
 class DatabaseFailedError(DatabaseUnavailableError):
-    """PostgreSQL reports a failure that no record can be blamed for. Its own log says more."""
+    """PostgreSQL reported an error that no record caused. Its own log has the details."""
 
     code = "DATABASE_FAILED"
 
 
 class LmsUnavailableError(TransientError):
-    """The learning management system did not answer, answered too late, or asked us to slow down."""
+    """The LMS did not respond, timed out, or is rate limiting us."""
 
     code = "LMS_UNAVAILABLE"
 
 
 class LmsBusyError(LmsUnavailableError):
-    """The learning management system asked us to slow down; it does not say for how long."""
+    """The LMS is rate limiting us, without saying for how long."""
 
     code = "LMS_BUSY"
 
 
 class LmsMisconfiguredError(BridgeError):
-    """The learning management system does not let us work, or would falsify what we send; a person has to mend it.
+    """The LMS denies access, or would corrupt what we send. An administrator has to fix it.
 
-    Work for it waits, and it is looked at again from time to time; nothing is dead-lettered. ``finding`` is the code of
-    what is to be mended, as the manual of the LMS lists it.
+    Its work waits and the LMS is checked periodically; nothing is dead-lettered. ``finding`` is the code of the
+    problem, as listed in the manual page for that LMS.
     """
 
     code = "LMS_MISCONFIGURED"
@@ -139,63 +139,63 @@ class LmsMisconfiguredError(BridgeError):
         self.finding = finding
 
     def __str__(self) -> str:
-        """Name the finding too: whoever reads a log looks it up in the manual."""
+        """Include the finding's code, so that it can be looked up in the manual."""
         return super().__str__() + ("" if self.finding == "configuration" else f" ({self.finding})")
 
 
 class DirectoryUnavailableError(TransientError):
-    """The trust's directory (LDAP) did not answer, or did not let us in."""
+    """The trust's directory (LDAP) did not respond, or rejected the login."""
 
     code = "DIRECTORY_UNAVAILABLE"
 
 
 class TransportUnavailableError(TransientError):
-    """The server of a connection did not answer in time, broke off, or could not take or give a file just now."""
+    """A connection's server timed out, disconnected, or is temporarily unable to transfer a file."""
 
     code = "TRANSPORT_UNAVAILABLE"
 
 
 class StorageUnavailableError(TransientError):
-    """A file cannot be written or read on this machine: its disk is full, away, or does not let us."""
+    """A local file cannot be read or written: the disk is full or unavailable, or access is denied."""
 
     code = "STORAGE_UNAVAILABLE"
 
 
 class TransportRefusedError(BridgeError):
-    """The server of a connection does not let us in. It is asked again after a long while only, lest it lock us out."""
+    """A connection's server rejected the login. It is retried only after a long delay, to avoid a lockout."""
 
     code = "TRANSPORT_REFUSED"
 
 
 class TransportUntrustedError(TransportRefusedError):
-    """Whoever answers has not the host key or certificate that was agreed: nothing was sent to it, no password either.
+    """The server's host key or certificate is not the expected one. Nothing was sent to it, not even a password.
 
-    It is asked again after a long while only.
+    It is retried only after a long delay.
     """
 
     code = "TRANSPORT_UNTRUSTED"
 
 
 class TransportFolderError(BridgeError):
-    """A folder or file of a connection is not there, or our login may not do there what the connection asks for."""
+    """A connection's folder or file does not exist, or our login lacks permission for it."""
 
     code = "TRANSPORT_FOLDER"
 
 
 class TransportConflictError(BridgeError):
-    """The server holds another file under the name of one that is to be delivered. It is not written over."""
+    """The server has a different file under the name to be delivered. It is not overwritten."""
 
     code = "TRANSPORT_CONFLICT"
 
 
 class DecisionError(BridgeError):
-    """An operator's decision cannot be carried out: what it is about is not, or no longer, as they saw it."""
+    """An operator's decision cannot be applied, because its subject is missing or has changed since they saw it."""
 
     code = "DECISION"
 
 
 class UndeliverableError(BridgeError):
-    """The broker does not take a message as things are; a person has to mend the broker. The message is kept."""
+    """The broker will not accept a message until an operator fixes the broker. The message is kept."""
 
     code = "UNDELIVERABLE"
 
@@ -219,7 +219,7 @@ class TopologyError(BridgeError):
 
 
 class RecordError(BridgeError):
-    """One record can never succeed as it stands. It is dead-lettered with this code and sentence; the rest go on."""
+    """One record can never succeed as it is. It is dead-lettered with this code and message; the rest continue."""
 
     code = "RECORD"
 
@@ -232,7 +232,7 @@ class RecordError(BridgeError):
 
 
 class FileRefusedError(BridgeError):
-    """A whole file cannot be taken. ``file_code`` is one of ``shared.esr.faults.FileCode``."""
+    """A whole file is refused. ``file_code`` is one of ``shared.esr.faults.FileCode``."""
 
     code = "FILE"
 

@@ -1,8 +1,8 @@
-"""Versioned facts: what each record said, kept so that arrival order does not matter.
+"""Versioned facts: the content of each record, stored so that the order of arrival does not matter.
 
-A fact is stored under the version (file number, line) that said it. An older version never overwrites a newer one,
-and a deletion leaves a tombstone with its version, so the stored facts are the same after any order and any number of
-deliveries. What follows from facts is derived elsewhere, after the facts are committed.
+A fact is stored with its version (file number, line). An older version never overwrites a newer one, and a deletion
+leaves a versioned tombstone, so the stored facts are the same after any order and any number of deliveries. State is
+derived from facts elsewhere, after they are committed.
 """
 
 import operator
@@ -13,7 +13,7 @@ import msgspec
 
 
 class Version(msgspec.Struct, frozen=True, gc=False):
-    """Which line of which file said it; compares as ESR's order of files."""
+    """The file and line that a fact came from, ordered as ESR orders its files."""
 
     file: str
     file_no: int
@@ -21,12 +21,12 @@ class Version(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def order(self) -> tuple[int, int]:
-        """What versions are compared by."""
+        """The sort key."""
         return (self.file_no, self.line)
 
 
 class Fact(msgspec.Struct, frozen=True, gc=False):
-    """One record as it was said. ``slice`` is the effective start for date-sliced entities, else empty."""
+    """The content of one record. ``slice`` is the effective start for date-sliced entities, otherwise empty."""
 
     vpd: str
     entity: str

@@ -1,4 +1,4 @@
-"""Files that appear whole or not at all, and that only their owner and group can read."""
+"""Writes files atomically, readable only by their owner and group."""
 
 import os
 import shutil
@@ -11,7 +11,7 @@ from typing import BinaryIO, Final
 from shared.errors import StorageUnavailableError
 
 MOST_BYTES: Final = 4 * 1024**3
-"""Of a file that is read: several times the largest that a trust has."""
+"""Maximum size of an input file: several times the largest that a trust has."""
 
 
 def create_private_file(path: Path) -> BinaryIO:
@@ -29,27 +29,24 @@ def _open_private(path: str, flags: int) -> int:
 
 
 def put_file(path: Path, content: bytes) -> None:
-    """Write a file so that it appears whole or not at all, also after a power cut.
-
-    Raises StorageUnavailableError.
-    """
+    """Write a file atomically and durably. Raises StorageUnavailableError."""
     put_written(path, lambda file: _write(file, content))
 
 
 def copy_file(source: Path, path: Path) -> None:
-    """Copy a file so that the copy appears whole or not at all, in bounded memory.
+    """Copy a file atomically, in bounded memory.
 
-    Raises StorageUnavailableError, and OSError when the original cannot be opened.
+    Raises StorageUnavailableError, and OSError if the source cannot be opened.
     """
     with source.open("rb") as original:
         put_written(path, lambda file: shutil.copyfileobj(original, file))
 
 
 def put_written(path: Path, write: Callable[[BinaryIO], None]) -> None:
-    """Let ``write`` fill a file that appears whole or not at all, also after a power cut.
+    """Create a file atomically and durably, with the content that ``write`` produces.
 
-    Raises StorageUnavailableError when the disk is full or away. What else ``write`` raises goes through, and nothing
-    is left behind.
+    Raises StorageUnavailableError if the disk is full or unavailable. Other exceptions from ``write`` propagate, and no
+    file is left behind.
     """
     try:
         _put_written(path, write)

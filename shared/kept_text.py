@@ -1,4 +1,4 @@
-"""The text of a file as it was when the settings that name it were taken up."""
+"""A snapshot of a file's text, taken when the settings that refer to it were loaded."""
 
 from pathlib import Path
 
@@ -6,31 +6,31 @@ from shared.saved.text import read_text
 
 
 class KeptText(str):
-    """The path of a file, which need not be there any more, with what stood in it."""
+    """A file's path together with its text. The file need not exist any more."""
 
     __slots__ = ("text",)
 
     text: str
 
     def __new__(cls, path: str, text: str) -> "KeptText":
-        """Keep a text under its path."""
+        """Create a snapshot of ``text`` under ``path``."""
         made = super().__new__(cls, path)
         made.text = text
         return made
 
     def __eq__(self, other: object) -> bool:
-        """Tell whether it is the same file with the same text: profiles are remembered by this."""
+        """Compare both path and text, because profiles are cached by this key."""
         return isinstance(other, KeptText) and (str(self), self.text) == (str(other), other.text)
 
     def __ne__(self, other: object) -> bool:
-        """Return the opposite: text brings a comparison of its own."""
+        """Negate ``__eq__``; ``str`` would otherwise use its own comparison."""
         return not self == other
 
     def __hash__(self) -> int:
-        """Return a number that goes with the comparison."""
+        """Hash both path and text."""
         return hash((str(self), self.text))
 
 
 def text_at(path: str | Path) -> str:
-    """Return what was kept of a file, or what stands in it. Raises OSError and NotTextError."""
+    """Return a snapshot's text, or read the file at a plain path. Raises OSError and NotTextError."""
     return path.text if isinstance(path, KeptText) else read_text(Path(path))

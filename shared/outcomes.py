@@ -1,4 +1,4 @@
-"""The message by which the owner of lines tells everyone else of their fates."""
+"""The message in which a service publishes the outcomes of the lines that it owns."""
 
 from collections.abc import Mapping, Sequence
 from typing import Final
@@ -9,10 +9,10 @@ from shared.accounting import Fate, LineFate, Range, to_ranges
 
 
 class Outcomes(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Fates of lines of one file, as ``(first line, last line, fate, revision)``.
+    """Outcomes of lines of one file, as ``(first line, last line, outcome, revision)``.
 
-    ``codes`` says of dead-lettered lines why: ``(line, code)``. ``told`` says how many events of the sender rest on the
-    file by now: ``(shard, events, told again)``; see ``shared.db.numbered.told``. These numbers only grow.
+    ``codes`` has ``(line, code)`` for dead-lettered lines. ``told`` has the sender's watermarks for the file: ``(shard,
+    events published, events republished)``; see ``shared.db.numbered.told``. They only increase.
     """
 
     vpd: str
@@ -30,11 +30,11 @@ class Outcomes(msgspec.Struct, frozen=True, omit_defaults=True):
         codes: Mapping[int, str] | None = None,
         told: Sequence[tuple[int, int, int]] = (),
     ) -> "Outcomes":
-        """Fold line fates into one message body, with the codes of those lines that have one."""
+        """Build a message body from line outcomes and their error codes."""
         return cls(vpd, file, to_ranges(fates), sorted((codes or {}).items()), list(told))
 
     def known(self) -> list[Range]:
-        """Return the ranges. Raises ValueError when one holds a fate unknown to this release."""
+        """Return the ranges. Raises ValueError for an outcome that this release does not know."""
         for _, _, fate, _ in self.ranges:
             Fate(fate)
         return self.ranges

@@ -1,8 +1,7 @@
-"""The file of one person: all that a service holds of them, for whoever asks what is held about them.
+"""Subject access export: everything that a service stores about one person.
 
-Each service says in a ``HELD`` which of its tables speak of people and how a person is found there. A test compares
-that with the tables there are, so that a new table cannot be forgotten. Values are not masked: whoever calls decides
-who may see them, and writes down who did.
+Each service lists its tables with personal data and how to find a person's rows in them. A test compares that list with
+the schema, so that a new table cannot be forgotten. Values are not masked: the caller authorises and audits access.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -22,34 +21,34 @@ from shared.service.routing import Vpd, handle
 PersonId = Annotated[str, Path(min_length=1, max_length=60, pattern=r"^[^\x00]+$")]
 
 FOR_EVER: Final = "until the owner of the database deletes it; the bridge forgets nobody by itself"
-"""How long most things are held."""
+"""The retention of most data."""
 WHILE_TRUE: Final = "while it is so; replaced when something newer is known"
-"""How long what is worked out from other things is held."""
+"""The retention of derived data."""
 
 
 @dataclass(frozen=True, slots=True)
 class Who:
-    """The person that is looked for."""
+    """The person whose data is exported."""
 
     vpd: str
     person_id: str
 
     @property
     def idnumber(self) -> str:
-        """What the LMS calls the person."""
+        """The person's idnumber in the LMS."""
         return f"{self.vpd}-{self.person_id}"
 
 
 @dataclass(frozen=True, slots=True)
 class Held:
-    """A table that speaks of people. ``without`` names columns that tell of others, or nothing to anybody."""
+    """A table with personal data. ``excluded_columns`` are about other people, or purely technical."""
 
     table: Table
     about: str
-    """What it is, in plain words."""
+    """The table's content in plain words."""
     kept: str
     mine: Callable[[Who], ColumnElement[bool]]
-    """Which rows speak of a person."""
+    """Selects a person's rows."""
     without: tuple[str, ...] = ()
 
 
@@ -59,7 +58,7 @@ def by_person(table: Table) -> Callable[[Who], ColumnElement[bool]]:
 
 
 def by_owner(facts: Table) -> Callable[[Who], ColumnElement[bool]]:
-    """Find facts by the person they are about."""
+    """Find facts by the person they belong to."""
     return lambda who: facts.c.owner == who.person_id
 
 
@@ -74,12 +73,12 @@ def by_deleted_key(deletions: Table, facts: Table) -> Callable[[Who], ColumnElem
 
 
 def by_idnumber(table: Table) -> Callable[[Who], ColumnElement[bool]]:
-    """Find rows by what the LMS calls the person."""
+    """Find rows by the person's LMS idnumber."""
     return lambda who: table.c.user_idnumber == who.idnumber
 
 
 async def sections(connection: AsyncConnection, vpd: str, person_id: str, held: Sequence[Held]) -> list[dict[str, Any]]:
-    """Return what tables hold of a person: ``name``, ``about``, ``kept`` and ``rows`` of each that holds anything."""
+    """Return ``name``, ``about``, ``kept`` and ``rows`` for each table that has rows about the person."""
     who, found = Who(vpd, person_id), []
     for one in held:
         table = one.table
@@ -92,7 +91,7 @@ async def sections(connection: AsyncConnection, vpd: str, person_id: str, held: 
 
 
 def with_file(router: APIRouter, service: str, reader: Reader, held: Sequence[Held]) -> APIRouter:
-    """Return the routes of a service, and the one of a person's file."""
+    """Return a service's routes plus the subject access export."""
     both = APIRouter()
     both.include_router(router)
 

@@ -1,4 +1,4 @@
-"""The profile of each trust, proved to fit it before anything is done."""
+"""Loads each trust's ESR file profile and checks that it fits the trust."""
 
 from collections.abc import Iterable
 

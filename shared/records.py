@@ -1,4 +1,4 @@
-"""The messages that ingest sends: one per record, its columns as a flat JSON object of texts."""
+"""The messages that ingest publishes: one per record, with its columns as a flat JSON object of strings."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -15,7 +15,7 @@ from shared.messaging.message import Message
 _FIELDS: Final = msgspec.json.Decoder(dict[str, str])
 
 WITHOUT_LINE: Final = frozenset({"certification.upsert"})
-"""What a file can say without a line: who is in a report no more. It is older than whatever a line of the file says."""
+"""Message types that may have no line: a person who has left a report. They sort before every line of their file."""
 
 Struct = TypeVar("Struct", bound=msgspec.Struct)
 
@@ -67,7 +67,7 @@ def read(record: Record, kind: type[Struct]) -> Struct:
 
 @dataclass(slots=True)
 class Batch:
-    """Record messages, sorted out: facts, deletions, and messages that can never succeed with their reasons."""
+    """A decoded batch: facts, deletions, and invalid messages with their errors."""
 
     facts: list[tuple[Record, Fact]] = field(default_factory=list)
     deletions: list[tuple[Record, Deletion]] = field(default_factory=list)
@@ -95,5 +95,5 @@ def sort_out(
 
 
 def _without_values(sentence: str) -> str:
-    """Keep msgspec's own words, which name the column; it quotes values of enumerations only, and we use none."""
+    """Return msgspec's message, which names the column. It quotes values only for enumerations, and we use none."""
     return sentence.replace("`", "'")

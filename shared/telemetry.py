@@ -1,7 +1,7 @@
-"""Logs, with nothing personal in them.
+"""Structured logging without personal data.
 
-Logs are JSON, one object a line. A key that is not on the list below never leaves the process, and of an exception
-only its class and the places in the code are told: its text may hold what must not be in a log.
+Logs are JSON, one object per line. Only the keys listed below are written. For an exception, only its class and stack
+locations are logged, because its message may contain personal data.
 """
 
 import logging
@@ -75,7 +75,7 @@ def configure_logging(service: str, level: str = "INFO", *, to: TextIO | None = 
 
 
 class _StandardError:
-    """Standard error as it is at the moment of writing: a stream that stood in its place for a while may be closed."""
+    """Looks up ``sys.stderr`` on each write, because a temporary replacement may since have been closed."""
 
     def write(self, text: str) -> int:
         return sys.stderr.write(text)
@@ -88,7 +88,7 @@ _STANDARD_ERROR: Final = cast("TextIO", _StandardError())
 
 
 class _LibraryHandler(logging.Handler):
-    """Passes on what libraries log: the fixed part of the sentence, never the values put into it."""
+    """Forwards library logs with only the message template, never its arguments."""
 
     def emit(self, record: logging.LogRecord) -> None:
         log = structlog.get_logger("library")
@@ -97,7 +97,10 @@ class _LibraryHandler(logging.Handler):
 
 
 def _fixed_part(message: object) -> str:
-    """Return what cannot hold a value: asyncio adds failed futures below the first line; some log an exception."""
+    """Return the part of a log message that cannot contain values.
+
+    asyncio appends failed futures after the first line, and some libraries log an exception object.
+    """
     return message.partition("\n")[0][:200] if isinstance(message, str) else type(message).__name__
 
 

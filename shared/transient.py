@@ -1,7 +1,7 @@
-"""Which failures pass, or can be mended elsewhere: those are waited for, and never become dead letters.
+"""Classifies errors as transient, which are retried and never dead-lettered, or as caused by a message.
 
-Of the database's failures a message is blamed for those only that speak of its values. Everything else would fail
-whatever the message says, so the work waits, with a code that tells an operator what for.
+A database error is blamed on a message only if it is about the statement's values. Any other would occur whatever the
+message contained, so the work is retried, with a code that tells operators the cause.
 """
 
 import errno
@@ -19,8 +19,11 @@ from shared import errors
 from shared.errors import BridgeError, TransientError
 
 _VALUES: Final = ("21", "22", "23", "54")
-"""SQLSTATE classes that speak of the values of a statement: one key twice in a batch, bad data, a broken constraint, or
-a value too large (a key that fits into no index page, a text that is nested too deeply)."""
+"""SQLSTATE classes caused by a statement's values.
+
+These are a duplicate key in a batch, invalid data, a constraint violation, and a value that is too large (a key that
+exceeds an index page, or JSON nested too deeply).
+"""
 
 _REASONS: Final[tuple[tuple[str, type[TransientError]], ...]] = (
     ("25006", errors.DatabaseReadOnlyError),
@@ -41,14 +44,14 @@ _REASONS: Final[tuple[tuple[str, type[TransientError]], ...]] = (
     ("57", errors.DatabaseUnavailableError),
     ("", errors.DatabaseFailedError),
 )
-"""What SQLSTATEs mean to an operator; the first that fits counts."""
+"""The error class for each SQLSTATE prefix; the first match applies."""
 
 
 _OF_DISKS: Final = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EROFS, errno.EIO})
 
 
 def reason(error: BaseException) -> type[TransientError] | None:
-    """Return what has to change before the same can succeed, or None when it is the fault of what was tried."""
+    """Return the kind of transient error, or None if the input caused the error."""
     if isinstance(error, TransientError):
         return type(error)
     if isinstance(error, DBAPIError | PostgresError | DriverError | InternalClientError):
@@ -63,20 +66,20 @@ def reason(error: BaseException) -> type[TransientError] | None:
 
 
 def is_transient(error: BaseException) -> bool:
-    """Tell whether trying the same again later can help."""
+    """Return whether a retry can succeed."""
     return reason(error) is not None
 
 
 def is_of_database(error: BaseException) -> bool:
-    """Tell whether it is the database that failed, and no other neighbour or disk.
+    """Return whether the database failed, rather than another system or a disk.
 
-    A lost connection is the database's: whoever speaks with others tells of theirs in an error of the tree.
+    A lost connection counts as the database's, because clients of other systems wrap theirs in a ``BridgeError``.
     """
     return isinstance(error, DBAPIError | PoolTimeoutError | PendingRollbackError | ConnectionError)
 
 
 def code_of(error: BaseException) -> str:
-    """Return the code that logs, health and metrics tell a failure by."""
+    """Return the code that identifies an error in logs, health checks and metrics."""
     if isinstance(error, BridgeError):
         return error.code
     found = reason(error)
@@ -84,7 +87,7 @@ def code_of(error: BaseException) -> str:
 
 
 def said_of(error: BaseException) -> str:
-    """Return what logs may say of a failure besides its code: nothing that a database or a person has said."""
+    """Return an error message for the log, without database text or personal data."""
     if isinstance(error, BridgeError):
         return error.sentence
     if isinstance(error, OSError) and error.filename is not None:
@@ -93,14 +96,14 @@ def said_of(error: BaseException) -> str:
 
 
 def sqlstate(error: BaseException) -> str:
-    """Return the code PostgreSQL or its driver gave, however wrapped; empty when there is none."""
+    """Return the SQLSTATE of an error or of any of its causes; empty if there is none."""
     return next((str(state) for one in _inside(error) if (state := getattr(one, "sqlstate", None))), "")
 
 
 def _reason_of_database(error: BaseException) -> type[TransientError] | None:
     state = sqlstate(error)
     of_values = state.startswith(_VALUES) if state else isinstance(error, IntegrityError | WrappedDataError)
-    if of_values:  # unless the connection broke while the server complained
+    if of_values:  # unless the connection broke while the server reported it
         return errors.DatabaseUnavailableError if getattr(error, "connection_invalidated", False) else None
     if not state:
         return errors.DatabaseUnavailableError
@@ -108,7 +111,7 @@ def _reason_of_database(error: BaseException) -> type[TransientError] | None:
 
 
 def _inside(error: BaseException) -> Iterator[BaseException]:
-    """Yield an error and what it was made from."""
+    """Yield an error and its chain of causes."""
     found: BaseException | None = error
     while found is not None:
         yield found

@@ -15,7 +15,7 @@ Person = Annotated[str, typer.Argument(help="ESR's person ID.")]
 
 @app.command()
 def show(target: Where, person: Person, trust: Trust = "") -> None:
-    """Show how a person's account stands: keys, states and codes."""
+    """Show the status of a person's account: keys, states and codes."""
     from shared.contracts import accounts as contract
 
     answer(create_target(target, trust).read(contract.GET_ACCOUNT.at(person)))
@@ -31,7 +31,7 @@ def waiting(
         bool, typer.Option("--warnings", help="List accounts with a substituted value instead.")
     ] = False,
 ) -> None:
-    """List people whose account is not made yet, or was refused, with the code why."""
+    """List people whose account is not created yet or was refused, with the reason's code."""
     from shared.contracts import accounts as contract
 
     answer(create_target(target, trust).read(contract.LIST_ACCOUNTS, after=after, limit=limit, warnings=warnings))
@@ -43,7 +43,7 @@ def matches(
     trust: Trust = "",
     reveal: Annotated[bool, typer.Option("--reveal", help="Show personal values instead of hiding them.")] = False,
 ) -> None:
-    """List people who may have an account already, with the accounts that may be theirs."""
+    """List people who may already have an account, with the candidate accounts."""
     from shared.contracts import accounts as contract
 
     answer(create_target(target, trust).read(contract.LIST_MATCHES, reveal=reveal))
@@ -58,7 +58,7 @@ def link(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Say that an account is this person's."""
+    """Link an existing account to this person."""
     from shared.contracts import accounts as contract
 
     bridge = create_target(target, trust, now)
@@ -67,7 +67,7 @@ def link(
 
 @app.command()
 def new(target: Where, person: Person, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """Say that none of the accounts is this person's; they get one of their own."""
+    """Create a new account for this person, because none of the candidates is theirs."""
     from shared.contracts import accounts as contract
 
     bridge = create_target(target, trust, now)
@@ -76,7 +76,7 @@ def new(target: Where, person: Person, why: Why, trust: Trust = "", now: Now = N
 
 @app.command()
 def undo(target: Where, person: Person, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """Take back a link: the account gets its former idnumber, and the question is open again."""
+    """Undo a link. The account gets its previous idnumber back, and the match needs a decision again."""
     from shared.contracts import accounts as contract
 
     bridge = create_target(target, trust, now)
@@ -112,7 +112,7 @@ def held(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Show the suspensions that wait now: how many, of how many open accounts, and the first of them."""
+    """Show the suspensions on hold: how many, out of how many open accounts, and the first of them."""
     from shared.contracts import accounts as contract
 
     answer(create_target(target, trust, now).read(contract.GET_SUSPENSIONS, limit=limit))
@@ -141,7 +141,7 @@ def release(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Let held suspensions go."""
+    """Release the suspensions that are on hold."""
     from shared.contracts import accounts as contract
 
     bridge = create_target(target, trust, now)

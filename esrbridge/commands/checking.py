@@ -14,7 +14,10 @@ def check(
     secrets: Annotated[bool, typer.Option(help="Whether to look at secret files too; a pipeline has none.")] = True,
     json_: JsonOption = False,
 ) -> None:
-    """Check settings, profiles and secrets, and change nothing: each fault with its file, line and remedy."""
+    """Check settings, profiles and secrets without changing anything.
+
+    Lists each error with its file, line and remedy.
+    """
     from esrbridge.folder import CONFIG
     from esrbridge.settings.faults import faults_in
 
@@ -29,5 +32,5 @@ def check(
     raise typer.Exit(ATTENTION if faults else FINE)
 
 
-def _told(fault: Any) -> dict[str, Any]:  # noqa: ANN401 - its class is read when it is needed
+def _told(fault: Any) -> dict[str, Any]:  # noqa: ANN401 - its class is imported lazily
     return {name: getattr(fault, name) for name in ("file", "line", "place", "text", "remedy")}

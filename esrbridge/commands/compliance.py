@@ -1,4 +1,4 @@
-"""``esrbridge compliance``: figures and the people behind them, of a one-shot folder or of a running ``competency``."""
+"""``esrbridge compliance``: statistics and lists of people, from a folder or a running ``competency``."""
 
 import io
 import json
@@ -20,10 +20,10 @@ from shared.files import create_private_file
 Format = Literal["text", "json", "csv", "xlsx"]
 
 BAR: Final = 24
-"""Characters of a bar."""
+"""In characters."""
 
 WIDTH: Final = 120
-"""A table is not squeezed below this, however narrow the terminal."""
+"""The minimum width of a table, however narrow the terminal is."""
 
 _COLOURS: Final = ("green", "yellow", "red")
 _BLOCKS: Final = ("█", "▒", "░")
@@ -58,7 +58,7 @@ def compliance(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Show how many people have the training required of them, or list who has it and who has not."""
+    """Show how many people have their required training, or list who has it and who does not."""
     from shared.contracts import compliance as contract
 
     with failing():
@@ -80,7 +80,7 @@ def compliance(
 
 
 def _tell(said: dict[str, Any], form: Format, output: Path | None) -> None:
-    """Print an answer, or write it into a file, which is whole or not there."""
+    """Print a report, or write it to a file atomically."""
     from services.competency.compliance.sheets import as_csv, written_as
 
     if output is not None:
@@ -123,7 +123,7 @@ def _figures_table(said: dict[str, Any], encoding: str) -> Table:
 
 
 def bar(row: dict[str, Any], encoding: str) -> Text:
-    """Draw what is compliant, what runs out within 90 days, and what is expired or was never achieved."""
+    """Draw the shares that are compliant, expiring within 90 days, and expired or never achieved."""
     signs = _BLOCKS if encoding.lower().startswith("utf") else _PLAIN
     required = row["required"] or 1
     ends = (round(BAR * row["compliant"] / required), round(BAR * row["valid"] / required), BAR)

@@ -1,4 +1,4 @@
-"""Commands that print what is made from the code."""
+"""Commands that print documents generated from the code."""
 
 from pathlib import Path
 from typing import Annotated
@@ -9,7 +9,7 @@ from esrbridge.commands.options import failing, out
 
 
 def asyncapi() -> None:
-    """Print the AsyncAPI 3 document of everything on the broker, made from the code."""
+    """Print the AsyncAPI 3 document of all messages on the broker."""
     from esrbridge.documents.asyncapi import asyncapi as document
 
     out(document())
@@ -24,14 +24,14 @@ def openapi(service: Annotated[str, typer.Argument(help="The service, for exampl
 
 
 def file_formats() -> None:
-    """Print the description of all ESR files, made from the profiles, as Markdown."""
+    """Print the description of all ESR files as Markdown, generated from the profiles."""
     from esrbridge.documents.file_formats import as_document
 
     typer.echo(as_document(), nl=False)
 
 
 def events(folder: Annotated[Path, typer.Argument(help="Where to write the pages.")]) -> None:
-    """Write a page for each event, made from the code, as Markdown."""
+    """Write a Markdown page for each event."""
     from esrbridge.documents.event_pages import write
 
     with failing():

@@ -28,7 +28,7 @@ def list_(
     limit: Annotated[int, typer.Option("--limit", min=1, max=MOST_ROWS, help="How many.")] = PAGE,
     json_: JsonOption = False,
 ) -> None:
-    """List files that came, the newest first, with their account."""
+    """List received files, newest first, with the counts of their records' outcomes."""
     from shared.contracts import ingest as contract
 
     found = awaited(create_target(target, trust).read(contract.LIST_FILES, status=status, after=after, limit=limit))
@@ -47,7 +47,7 @@ def list_(
 
 @app.command()
 def show(target: Target, name: Name, trust: Trust = "") -> None:
-    """Show one file: its account, its faults, its confirmations, and what may be done with it."""
+    """Show one file: its outcomes, errors and confirmations, and the actions available."""
     from shared.contracts import ingest as contract
 
     answer(create_target(target, trust).read(contract.GET_FILE.at(name)))
@@ -55,7 +55,7 @@ def show(target: Target, name: Name, trust: Trust = "") -> None:
 
 @app.command()
 def line(target: Target, name: Name, number: Annotated[int, typer.Argument(min=1)], trust: Trust = "") -> None:
-    """Show what became of one line of a file."""
+    """Show the outcome of one line of a file."""
     from shared.contracts import ingest as contract
 
     answer(create_target(target, trust).read(contract.GET_LINE.at(name, number)))
@@ -63,7 +63,7 @@ def line(target: Target, name: Name, number: Annotated[int, typer.Argument(min=1
 
 @app.command()
 def release(target: Target, name: Name, why: Why, trust: Trust = "", sha256: Sha = "", now: Now = None) -> None:
-    """Apply a held file in spite of the reason it is held for."""
+    """Apply a held file despite the reason for the hold."""
     _decide(target, trust, now, "release", name, why, sha256)
 
 
@@ -106,7 +106,7 @@ def absent(target: Target, trust: Trust = "") -> None:
 
 @app.command()
 def alarms(target: Target, trust: Trust = "") -> None:
-    """List files that came late, early or not at all, by the file calendar."""
+    """List files that arrived late, early or not at all, according to the file calendar."""
     from shared.contracts import ingest as contract
 
     answer(create_target(target, trust).read(contract.LIST_ALARMS))

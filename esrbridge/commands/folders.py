@@ -1,4 +1,4 @@
-"""Commands about a folder of trusts, and files in it: the embedded mode."""
+"""Commands for a folder of trusts and its files: the embedded mode."""
 
 import sys
 from datetime import date, datetime
@@ -22,7 +22,7 @@ def once(
     now: Now = None,
     json_: JsonOption = False,
 ) -> None:
-    """Do everything there is to do for a folder of trusts, and account for every line."""
+    """Process everything that is waiting in a folder of trusts, and account for every line."""
     from esrbridge.once import run_once
 
     del until_idle
@@ -35,7 +35,7 @@ def status(
     json_: JsonOption = False,
     now: Now = None,
 ) -> None:
-    """Show where things stand and what needs somebody, without changing anything."""
+    """Show the current status and what needs attention, without changing anything."""
     from esrbridge.targets.address import is_url
 
     if is_url(target):
@@ -70,7 +70,7 @@ def _tell_of_services(url: str, trust: str, *, json_: bool) -> NoReturn:
 
 
 def _tell(report: dict[str, Any], folder: Path, *, json_: bool) -> None:
-    """Print a report, and end with its exit code."""
+    """Print a report, and exit with its exit code."""
     if json_:
         out(report)
     else:
@@ -87,14 +87,14 @@ def validate(
     json_: JsonOption = False,
     max_faults: Annotated[int, typer.Option(min=0, help="Faults of a file that --json lists.")] = MOST_FAULTS,
 ) -> None:
-    """Check files offline and change nothing: every fault with its line, column name, code and how to mend it."""
+    """Check files offline without changing anything. Lists each error with its line, column, code and remedy."""
     from rich.progress import Progress
 
     from esrbridge.validation import JsonOutlet, TextOutlet, validate_path
 
     screen, told = Console(stderr=True), sys.stdout.isatty()
     hidden = json_ or not screen.is_terminal
-    # Faults are printed while the bar is on the screen: where both share it, the bar gives way for each line.
+    # Errors are printed while the progress bar is shown. On a shared terminal, the bar is redrawn below each line.
     with failing(), Progress(console=screen, transient=True, disable=hidden, redirect_stdout=told) as bars:
         if json_:
             as_json = JsonOutlet(many=path.is_dir(), max_faults=max_faults)

@@ -1,4 +1,4 @@
-"""``esrbridge mappings``: what stands for what, in a one-shot folder or in a running ``competency`` by its URL."""
+"""``esrbridge mappings``: competence and certification mappings, in a folder or a running ``competency``."""
 
 from collections.abc import Callable
 from datetime import datetime
@@ -30,7 +30,7 @@ def definitions(target: Where, trust: Trust = "") -> None:
 
 @app.command()
 def certifications(target: Where, trust: Trust = "") -> None:
-    """List the LMS's certifications, where it tells of them (Totara with the plugin), and what is mapped to each."""
+    """List the LMS's certifications, if it reports them (Totara with the plugin), and what is mapped to each."""
     from shared.contracts import mappings as contract
 
     answer(create_target(target, trust).read(contract.LIST_CERTIFICATIONS))
@@ -38,7 +38,7 @@ def certifications(target: Where, trust: Trust = "") -> None:
 
 @app.command()
 def proposal(target: Where, trust: Trust = "") -> None:
-    """List what is not mapped yet, each with the certification that fits it, and why."""
+    """List unmapped competences, each with a suggested certification and the reason."""
     from shared.contracts import mappings as contract
 
     answer(create_target(target, trust).read(contract.GET_PROPOSAL))
@@ -46,7 +46,7 @@ def proposal(target: Where, trust: Trust = "") -> None:
 
 @app.command()
 def missing(target: Where, trust: Trust = "") -> None:
-    """List what arrived and no mapping covers, most frequent first."""
+    """List the received training that no mapping covers, most frequent first."""
     from shared.contracts import mappings as contract
 
     answer(create_target(target, trust).read(contract.LIST_UNMAPPED))
@@ -56,7 +56,7 @@ def missing(target: Where, trust: Trust = "") -> None:
 def explain(
     target: Where, person_id: Annotated[str, typer.Argument(help="ESR's person ID.")], trust: Trust = ""
 ) -> None:
-    """Tell what was decided on everything a person has learnt, with the reasons of dates and verdicts."""
+    """Explain the decisions and dates for all of a person's training."""
     from shared.contracts import competency as contract
 
     answer(create_target(target, trust).read(contract.LIST_DECISIONS.at(person_id)))
@@ -68,7 +68,7 @@ def warnings(
     trust: Trust = "",
     limit: Annotated[int, typer.Option(min=0, max=1000, help="Warnings listed; all are counted.")] = 100,
 ) -> None:
-    """Tell where ESR and the LMS come to different dates; of certifications with a renewal in the mappings."""
+    """List where ESR and the LMS calculate different dates, for certifications with renewal settings."""
     from shared.contracts import mappings as contract
 
     answer(create_target(target, trust).read(contract.LIST_WARNINGS, limit=limit))
@@ -76,7 +76,7 @@ def warnings(
 
 @app.command()
 def show(target: Where, trust: Trust = "") -> None:
-    """Show the mappings in force, what will be in force later, and the draft."""
+    """Show the active mappings, any scheduled version, and the draft."""
     from shared.contracts import mappings as contract
 
     answer(create_target(target, trust).read(contract.GET_MAPPINGS))
@@ -84,7 +84,7 @@ def show(target: Where, trust: Trust = "") -> None:
 
 @app.command()
 def history(target: Where, trust: Trust = "") -> None:
-    """List what was done with mappings, newest first, by whom and why."""
+    """List the changes to the mappings, newest first, with who and why."""
     from shared.contracts import mappings as contract
 
     answer(create_target(target, trust).read(contract.LIST_HISTORY))
@@ -96,7 +96,7 @@ def export_(
     trust: Trust = "",
     version: Annotated[int | None, typer.Option(min=0, help="A version; else the draft, or what is in force.")] = None,
 ) -> None:
-    """Print mappings as YAML, as import reads them."""
+    """Print mappings as YAML that import can read."""
     from shared.config.mappings import as_yaml, from_json
     from shared.contracts import mappings as contract
 
@@ -110,7 +110,7 @@ def export_(
 
 @app.command("import")
 def import_(target: Where, file: Annotated[Path, typer.Argument(help="YAML.")], why: Why, trust: Trust = "") -> None:
-    """Make a whole file the draft, in place of the one there is."""
+    """Replace the draft with the content of a file."""
     from shared.config.mappings import as_json, from_yaml
     from shared.contracts import mappings as contract
     from shared.saved.text import NotTextError, read_text
@@ -142,7 +142,7 @@ def add(
     period: Annotated[str, typer.Option("--period", help="With --expiry local: for example '2 years'.")] = "",
     trust: Trust = "",
 ) -> None:
-    """Add one mapping to the draft; the draft begins as what is in force."""
+    """Add one mapping to the draft. A new draft starts from the active mappings."""
     from shared.config.mappings import from_json
 
     row = {
@@ -166,7 +166,7 @@ def remove(
     why: Why,
     trust: Trust = "",
 ) -> None:
-    """Take one mapping out of the draft; the draft begins as what is in force."""
+    """Remove one mapping from the draft. A new draft starts from the active mappings."""
 
     def remove_row(rows: list["Row"]) -> list["Row"]:
         if number > len(rows):
@@ -178,7 +178,7 @@ def remove(
 
 @app.command()
 def discard(target: Where, why: Why, trust: Trust = "") -> None:
-    """Throw the draft away."""
+    """Discard the draft."""
     from shared.contracts import mappings as contract
 
     bridge = create_target(target, trust)
@@ -187,7 +187,7 @@ def discard(target: Where, why: Why, trust: Trust = "") -> None:
 
 @app.command()
 def check(target: Where, trust: Trust = "", now: Now = None) -> None:
-    """Check the draft, or what is in force when there is none. Exit code 1 when there are errors."""
+    """Check the draft, or the active mappings if there is none. The exit code is 1 if there are errors."""
     from shared.contracts import mappings as contract
 
     found = awaited(create_target(target, trust, now).read(contract.CHECK_DRAFT))
@@ -202,7 +202,7 @@ def preview(
     limit: Annotated[int, typer.Option(min=0, max=1000, help="Person IDs named for each change.")] = 10,
     now: Now = None,
 ) -> None:
-    """Show whom applying the draft would change, and how. Nothing is applied."""
+    """Show who would be affected by applying the draft, and how. Nothing is applied."""
     from shared.contracts import mappings as contract
 
     answer(create_target(target, trust, now).read(contract.PREVIEW_DRAFT, limit=limit))
@@ -218,7 +218,7 @@ def apply(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Put the draft into force, today or on a later day."""
+    """Make the draft active, today or on a later day."""
     from shared.contracts import mappings as contract
 
     bridge = create_target(target, trust, now)
@@ -227,7 +227,7 @@ def apply(
 
 @app.command()
 def undo(target: Where, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """Go back to the version before, or cancel one that is not in force yet."""
+    """Go back to the previous version, or cancel one that is not active yet."""
     from shared.contracts import mappings as contract
 
     bridge = create_target(target, trust, now)

@@ -26,7 +26,7 @@ _SHOWN: Final = ("service", "step", "due", "state", "ended", "result")
 
 @app.command()
 def show(target: Target, trust: Trust = "", day: Day = None, json_: JsonOption = False, now: Now = None) -> None:
-    """Show the steps of one day, and those of any day that are late; exit code 1 when there are such."""
+    """Show one day's steps, and the late steps of any day. The exit code is 1 if any are late."""
     from shared.contracts import common as contract
 
     bridge = create_target(target, trust, now)
@@ -58,7 +58,7 @@ def run(
     day: Day = None,
     now: Now = None,
 ) -> None:
-    """Run a step again for a day, whether it was run or not; exit code 1 when it fails."""
+    """Run a step for a day, even if it has already run. The exit code is 1 if it fails."""
     from shared.contracts import common as contract
 
     bridge = create_target(target, trust, now)

@@ -1,7 +1,7 @@
-"""What the commands have in common: options, output, and how failures end.
+"""Options, output and error handling that all commands share.
 
-Modules of commands say what a command takes and how its answer is shown. What it does is imported when it runs, so that
-``--help`` answers at once.
+A command module declares its arguments and output. It imports the implementation only when it runs, so that ``--help``
+is fast.
 """
 
 import json
@@ -44,12 +44,12 @@ def out(said: Any) -> None:  # noqa: ANN401 - JSON
 
 
 def answer(work: Coroutine[Any, Any, Any]) -> None:
-    """Ask or do something, and print what came of it."""
+    """Run a coroutine and print its result as JSON."""
     out(awaited(work))
 
 
 def awaited(work: Coroutine[Any, Any, Any]) -> Any:  # noqa: ANN401 - JSON
-    """Ask or do something, and return what came of it; a failure ends the command."""
+    """Run a coroutine and return its result. An error ends the command."""
     import asyncio
 
     with failing():
@@ -58,9 +58,9 @@ def awaited(work: Coroutine[Any, Any, Any]) -> Any:  # noqa: ANN401 - JSON
 
 @contextmanager
 def failing() -> Iterator[None]:
-    """End with exit code 2 and one sentence when something is wrong that a person has to mend.
+    """Turn any error into a one-line message and exit code 2.
 
-    Also when it is the program that is wrong: exit code 1 speaks of dead letters, and a traceback may quote values.
+    This includes bugs, because exit code 1 means that something needs attention, and a traceback may quote values.
     """
     try:
         yield
@@ -68,7 +68,7 @@ def failing() -> Iterator[None]:
         _fail(str(error))
     except OSError as error:
         _fail(f"{error.filename or 'the system'}: {error.strerror or type(error).__name__}")
-    except Exception as error:  # noqa: BLE001 - told without its text, which may hold personal data
+    except Exception as error:  # noqa: BLE001 - reported without its text, which may contain personal data
         from shared.transient import code_of, is_transient
 
         if is_transient(error):

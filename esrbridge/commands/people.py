@@ -63,7 +63,7 @@ def show(
     trust: Trust = "",
     reveal: Reveal = False,
 ) -> None:
-    """Show who has this person ID or employee number: what they are today, and the facts behind it."""
+    """Show the person with this person ID or employee number: their current state and the facts behind it."""
     from shared.contracts import people as contract
 
     async def read(session: "Session") -> list[object]:
@@ -77,7 +77,7 @@ def show(
 
 @app.command()
 def due(target: Target, trust: Trust = "", limit: Limit = 100) -> None:
-    """List who changes next without any file, and on which day."""
+    """List the people whose state changes next by date alone, and on which day."""
     from shared.contracts import people as contract
 
     answer(create_target(target, trust).read(contract.LIST_DUE_PEOPLE, limit=limit))
@@ -92,7 +92,7 @@ def duplicates(
     limit: Limit = 100,
     after: Annotated[str, typer.Option("--after", help="Go on after this pair of person IDs, as ONE~OTHER.")] = "",
 ) -> None:
-    """List records that may be one human, and in what they agree."""
+    """List records that may be the same person, and which details match."""
     from shared.contracts import people as contract
 
     answer(
@@ -104,7 +104,7 @@ def duplicates(
 
 @app.command()
 def same(target: Target, one: PersonId, other: PersonId, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """Say that two records are the same human; one of them stands for both from now on."""
+    """Confirm that 2 records are the same person. One of them represents both from now on."""
     from shared.contracts import people as contract
 
     bridge = create_target(target, trust, now)
@@ -113,7 +113,7 @@ def same(target: Target, one: PersonId, other: PersonId, why: Why, trust: Trust 
 
 @app.command()
 def different(target: Target, one: PersonId, other: PersonId, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """Say that two records are different humans; the question does not come again."""
+    """Confirm that 2 records are different people. They are not suggested again."""
     from shared.contracts import people as contract
 
     bridge = create_target(target, trust, now)
@@ -122,7 +122,7 @@ def different(target: Target, one: PersonId, other: PersonId, why: Why, trust: T
 
 @app.command()
 def undo(target: Target, one: PersonId, other: PersonId, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """Take back what was decided about two records."""
+    """Undo the decision about 2 records."""
     from shared.contracts import people as contract
 
     bridge = create_target(target, trust, now)
@@ -131,7 +131,7 @@ def undo(target: Target, one: PersonId, other: PersonId, why: Why, trust: Trust 
 
 @restriction.command("show")
 def show_restriction(target: Target, trust: Trust = "", limit: Limit = 100, now: Now = None) -> None:
-    """Show what is applied, what waits in bridge.yaml, and whom applying it would change."""
+    """Show the active restriction, any pending change in bridge.yaml, and who it would affect."""
     from shared.contracts import people as contract
 
     answer(create_target(target, trust, now).read(contract.GET_RESTRICTION, limit=limit))
@@ -139,7 +139,7 @@ def show_restriction(target: Target, trust: Trust = "", limit: Limit = 100, now:
 
 @restriction.command("apply")
 def apply_restriction(target: Target, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """Apply the restriction that waits in bridge.yaml."""
+    """Apply the pending restriction in bridge.yaml."""
     from shared.contracts import people as contract
 
     bridge = create_target(target, trust, now)

@@ -26,11 +26,11 @@ def migrate(
         bool, typer.Option("--take-over-roles", help="This database replaces the one that the roles belong to.")
     ] = False,
 ) -> None:
-    """Make or update the database: a schema, a role and the tables of every service.
+    """Create or update the database: a schema, a role and the tables of every service.
 
     Reads ESRBRIDGE_ADMIN_DATABASE_URL and one password per service, ESRBRIDGE_PEOPLE_PASSWORD and so on, each from the
     environment or from a secret file of that name in lower case. ESRBRIDGE_ROLE_PREFIX gives a second installation on
-    the same server roles of its own.
+    the same server its own roles.
     """
     from esrbridge.settings.passwords import read_roles, service_passwords
     from shared.db.migrate import migrate_at
@@ -46,7 +46,7 @@ def forget(
     vpd: Annotated[str, typer.Argument(help="The trust's VPD.")],
     yes: Annotated[bool, typer.Option("--yes", help="Remove it. Without this, only say how much there is.")] = False,
 ) -> None:
-    """Remove everything that the database holds of a trust that has left.
+    """Delete all database records of a trust that has left.
 
     Reads ESRBRIDGE_ADMIN_DATABASE_URL, as `migrate` does.
     """
@@ -62,7 +62,7 @@ def forget(
 
 
 def serve(service: ServiceName) -> None:
-    """Run one service until it is told to stop. Settings: see docs/operating.md."""
+    """Run one service until it is stopped. For its settings, see docs/operating.md."""
     from shared.service.runtime import serve as run
 
     module = import_module(f"services.{service.value}.main")

@@ -1,1 +1,1 @@
-"""Pages of ``docs/`` that are made from the code, so that they cannot say other things than it does."""
+"""Generates pages of ``docs/`` from the code, so that they cannot drift from it."""

@@ -24,7 +24,7 @@ _KINDS: Final[tuple[tuple[str, type[Code]], ...]] = (
 
 
 def advice(code: str) -> str:
-    """Return how to mend what a code names; empty for a code of somebody else."""
+    """Return the advice for a code; empty for an unknown code."""
     return next((one.advice for _, kind in _KINDS for one in kind if one == code), "")
 
 

@@ -1,4 +1,4 @@
-"""A page for each event, made from the same code that encodes it: what it says, who says it, who hears it."""
+"""Generates a page for each event from its definition: its fields, publisher and consumers."""
 
 import ast
 import inspect
@@ -26,7 +26,7 @@ def pages() -> dict[str, str]:
 
 
 def write(folder: Path) -> int:
-    """Write the pages into a folder and return how many; pages of events that are no more are removed."""
+    """Write the pages into a folder and return their number. Pages of removed events are deleted."""
     folder.mkdir(parents=True, exist_ok=True)
     made = pages()
     for path in folder.glob("*.md"):
@@ -114,7 +114,7 @@ def _type(kind: Any) -> str:  # noqa: ANN401 - any annotation
 
 
 def _inner(kind: type[msgspec.Struct]) -> list[type[msgspec.Struct]]:
-    """The structs an event is made of, in the order they are met, but for the cause that every event has."""
+    """Return an event's nested structs in order of appearance, except the common ``Cause``."""
     found: list[type[msgspec.Struct]] = []
     waiting: list[Any] = [field.type for field in msgspec.structs.fields(kind)]
     while waiting:
@@ -128,7 +128,7 @@ def _inner(kind: type[msgspec.Struct]) -> list[type[msgspec.Struct]]:
 
 
 def _field_docs(kind: type) -> dict[str, str]:
-    """What stands under each member in the source: the texts that are there for readers of the code."""
+    """Return the attribute docstring of each field, read from the source."""
     found: dict[str, str] = {}
     for base in reversed(kind.__mro__):
         if not base.__module__.startswith(events.__name__):

@@ -1,4 +1,4 @@
-"""``docs/file-formats.md``, made from the built-in profiles, so that it cannot say other things than the code does."""
+"""Generates ``docs/file-formats.md`` from the built-in profiles, so that it cannot drift from the code."""
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
@@ -200,7 +200,7 @@ def _spanned(columns: Sequence[Column]) -> str:
 
 
 def _runs(columns: Sequence[Column]) -> list[tuple[int, list[Column]]]:
-    """Return columns with their number, those that are alike and counted through (``spare_1``, ``spare_2``) as one."""
+    """Return columns with their numbers, grouping identical numbered ones (``spare_1``, ``spare_2``)."""
     runs: list[tuple[int, list[Column]]] = []
     for number, column in enumerate(columns, start=1):
         if runs and _continues(runs[-1][1][-1], column):

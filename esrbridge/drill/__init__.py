@@ -1,1 +1,1 @@
-"""``python -m esrbridge.drill``: incidents in invented trusts, for an operator to clear."""
+"""``python -m esrbridge.drill``: incidents in fictional trusts, for an operator to resolve."""

@@ -1,4 +1,4 @@
-"""``python -m esrbridge.drill``: begin a drill, tell how far it has come, or see it solved."""
+"""``python -m esrbridge.drill``: start a drill, check its progress, or show the solution."""
 
 from pathlib import Path
 from typing import Annotated
@@ -15,7 +15,7 @@ def drill(
     check_: Annotated[bool, typer.Option("--check", help="Tell which incidents are cleared, and which not.")] = False,
     solve_: Annotated[bool, typer.Option("--solve", help="Clear them as the runbook says, showing how.")] = False,
 ) -> None:
-    """Begin a drill: five incidents for an operator. Or tell how far it has come."""
+    """Start a drill of 5 incidents for an operator, or check its progress."""
     with failing():
         if solve_:
             typer.echo("\n".join(solve(folder)).replace("FOLDER", str(folder)))

@@ -1,4 +1,4 @@
-"""Incidents of accounts: many are to be closed in one day, rightly or by mistake."""
+"""Account incidents: many accounts are due for suspension on one day, correctly or by mistake."""
 
 from typing import ClassVar
 
@@ -7,7 +7,7 @@ from esrbridge.drill.stage import LAST_NIGHT, Place, Record, Seen, person
 
 
 class _Closing(Incident):
-    """More people leave in a day than accounts are closed without asking."""
+    """More people leave in a day than may be suspended without approval."""
 
     def __init__(self, place: Place, seed: int) -> None:
         super().__init__(place, seed)
@@ -33,14 +33,14 @@ class Leavers(_Closing):
     kind: ClassVar[str] = "leavers"
 
     def task(self) -> str:
-        """Return what the operator is told."""
+        """Return the operator's briefing."""
         return (
             f"The personnel office writes: the {self._number} people of the sexual health team went to another trust; "
             "Sunday was their last day. Their accounts in the learning system must be closed today."
         )
 
     def check(self, seen: Seen) -> Verdict:
-        """Tell whether it is cleared, and rightly."""
+        """Check that the incident was resolved correctly."""
         verdict = Verdict()
         verdict.need(seen.closed() == {str(one) for one in self._concerned}, "exactly their accounts are closed")
         verdict.need(not seen.report["operator"]["suspensions"], "no closing waits for anybody")
@@ -62,11 +62,11 @@ class Mistaken(_Closing):
     kind: ClassVar[str] = "mistaken"
 
     def mail(self) -> Files:
-        """Return what others have sent."""
+        """Return the files that the operator receives by e-mail."""
         return [self.place.correction(self._said("", updated="2026-03-09"))]
 
     def task(self) -> str:
-        """Return what the operator is told."""
+        """Return the operator's briefing."""
         return (
             f"A matron is upset: the personnel office loaded a list of {self._number} leavers into ESR, and it was the "
             "wrong list: they all still work here. ESR has been put right this morning, and the service desk made the "
@@ -75,7 +75,7 @@ class Mistaken(_Closing):
         )
 
     def check(self, seen: Seen) -> Verdict:
-        """Tell whether it is cleared, and rightly."""
+        """Check that the incident was resolved correctly."""
         verdict = Verdict()
         verdict.need(not seen.closed(), "no account was closed")
         verdict.need(not seen.report["operator"]["suspensions"], "no closing waits for anybody")

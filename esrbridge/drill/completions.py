@@ -1,4 +1,4 @@
-"""Incidents of completions: ESR never answered, or refused a whole file."""
+"""Completion incidents: ESR never confirmed a file, or rejected all of it."""
 
 from collections.abc import Mapping
 from typing import Any, ClassVar, Final
@@ -11,7 +11,7 @@ HEADER: Final = "reference,user_idnumber,certification_idnumber,completed_at,exp
 
 
 class _Unloaded(Incident):
-    """What learners completed does not stand in ESR."""
+    """Learners' completions are missing from ESR."""
 
     told_on: ClassVar[int]
 
@@ -35,7 +35,7 @@ class _Unloaded(Incident):
         return [(name, ("\r\n".join([HEADER, *rows]) + "\r\n").encode())]
 
     def check(self, seen: Seen) -> Verdict:
-        """Tell whether it is cleared, and rightly."""
+        """Check that the incident was resolved correctly."""
         verdict = Verdict()
         newest = _newest(seen)
         number = len(self._learners)
@@ -64,18 +64,18 @@ class _Unloaded(Incident):
 
 
 def _newest(seen: Seen) -> dict[str, Mapping[str, Any]]:
-    """Return what was sent last of each person's completion."""
+    """Return the latest item sent for each person's completion."""
     return {one["sent"]["person_id"]: one for one in sorted(seen.items, key=lambda one: str(one["sent"]["sent_at"]))}
 
 
 class Silence(_Unloaded):
-    """ESR has answered neither the file nor its repeat."""
+    """ESR has confirmed neither the file nor its resend."""
 
     kind: ClassVar[str] = "silence"
     told_on: ClassVar[int] = 0
 
     def task(self) -> str:
-        """Return what the operator is told."""
+        """Return the operator's briefing."""
         return (
             f"{len(self._learners)} people who did their fire training last Wednesday are shown in ESR as overdue. "
             "ESR's service desk looked: their inbox for this trust was full from Wednesday to Sunday, and no file of "
@@ -118,7 +118,7 @@ class Refused(_Unloaded):
         return [*super().night(number), (PROFILE.file_name(self.vpd, "CMC", day(number), 1), answer)]
 
     def task(self) -> str:
-        """Return what the operator is told."""
+        """Return the operator's briefing."""
         return (
             f"{len(self._learners)} people who did their fire training on Friday are shown in ESR as overdue. ESR's "
             "service desk says: our loader was set up for another trust that night and refused what it got from yours. "

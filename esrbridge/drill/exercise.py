@@ -1,7 +1,7 @@
-"""The drill: five incidents, a task sheet, and a way to tell whether an operator has cleared them.
+"""The drill: five incidents, a task sheet, and checks that an operator has resolved them.
 
-Each incident happens in an invented trust of its own, in one folder, while the business clock stands still. Which
-five of the kinds there are, and with what numbers, is drawn by a seed.
+Each incident has its own fictional trust, in one folder, with the business clock frozen. A seed selects the five kinds
+and their numbers.
 """
 
 import asyncio
@@ -40,14 +40,14 @@ DRAWN: Final = 5
 FIRST_VPD: Final = 951
 DRAW: Final = "drill.json"
 SHEET: Final = "TASKS.md"
-"""In the folder: what was drawn, and what the operator is told."""
+"""Files in the drill folder: the selected incidents and the task sheet."""
 
 Cleared = list[tuple[Incident, Verdict]]
 
 
 @dataclass(frozen=True, slots=True)
 class Draw:
-    """Which incidents there are."""
+    """The incidents selected for a drill."""
 
     seed: int
     kinds: tuple[str, ...]
@@ -65,7 +65,7 @@ class Draw:
 
 
 def drawn_in(folder: Path) -> Draw:
-    """Return what was drawn for a folder. Raises ConfigurationError."""
+    """Return the incident selection stored in a folder. Raises ConfigurationError."""
     try:
         said = json.loads((folder / DRAW).read_text("utf-8"))
     except FileNotFoundError:
@@ -74,9 +74,9 @@ def drawn_in(folder: Path) -> Draw:
 
 
 def begin(folder: Path, draw: Draw) -> None:
-    """Make the folder anew, and live through the nights until the operator comes in."""
+    """Recreate the folder and simulate the nights until the operator arrives."""
     if folder.exists():
-        drawn_in(folder)  # what is no drill is not deleted
+        drawn_in(folder)  # never delete a folder that is not a drill
         shutil.rmtree(folder)
     incidents = draw.incidents(folder)
     folder.mkdir(parents=True)
@@ -115,7 +115,7 @@ def _deliver(incidents: Sequence[Incident], inbox: str, night: int) -> None:
 
 
 def check(folder: Path) -> Cleared:
-    """Return every incident with what tells whether it is cleared."""
+    """Return every incident with its verdict."""
     incidents = drawn_in(folder).incidents(folder)
     found: Cleared = []
 
@@ -131,7 +131,7 @@ def check(folder: Path) -> Cleared:
 
 
 class Terminal:
-    """The operator's shell, for the model solution. ``typed`` remembers each command."""
+    """The operator's shell, for the model solution. ``typed`` records each command."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -192,7 +192,7 @@ Are you done? `python -m esrbridge.drill {folder} --check` tells, and why not. G
 
 
 def show(found: Cleared) -> None:
-    """Print which incidents are cleared, and by what that is told."""
+    """Print each incident's verdict and checks."""
     for one, verdict in found:
         typer.echo(f"Trust {one.vpd}: {'cleared' if verdict.cleared else 'NOT cleared'}")
         for holds, sentence in verdict.points:

@@ -1,4 +1,4 @@
-"""Incidents of whole files: one that never came, and one that came in half."""
+"""File incidents: a missing file, and a truncated full file."""
 
 from typing import ClassVar, Final
 
@@ -23,14 +23,14 @@ class Gap(Incident):
         return super().night(LOST)
 
     def task(self) -> str:
-        """Return what the operator is told."""
+        """Return the operator's briefing."""
         return (
             "Nothing that was changed in ESR since Friday has reached the learning system. ESR's service desk looked: "
             f"one file of theirs was not delivered. They sent it to you by secure mail; it lies in mail/{self.vpd}."
         )
 
     def check(self, seen: Seen) -> Verdict:
-        """Tell whether it is cleared, and rightly."""
+        """Check that the incident was resolved correctly."""
         verdict = Verdict()
         files = [seen.file(self.place.feed_name(night, full=night == 0)) for night in range(LAST_NIGHT + 1)]
         verdict.need(files[LOST]["status"] == "complete", "the missing file was applied")
@@ -49,7 +49,7 @@ class Gap(Incident):
 
 
 class Half(Incident):
-    """A full file that leaves out too many people, because its making broke off."""
+    """A full file that omits too many people because its generation was interrupted."""
 
     kind: ClassVar[str] = "half"
 
@@ -64,7 +64,7 @@ class Half(Incident):
         return [self.feed(number, everybody(self.people[: self._told]), full=True)]
 
     def task(self) -> str:
-        """Return what the operator is told."""
+        """Return the operator's briefing."""
         return (
             "A file of last night was not applied. ESR's service desk says when you ring: the full file of this trust "
             "broke off in the middle; do not use it. They will make another one, if they get a request for it through "
@@ -72,7 +72,7 @@ class Half(Incident):
         )
 
     def check(self, seen: Seen) -> Verdict:
-        """Tell whether it is cleared, and rightly."""
+        """Check that the incident was resolved correctly."""
         verdict = Verdict()
         half = seen.file(self.place.feed_name(LAST_NIGHT, full=True))
         verdict.need(half["status"] == "discarded", "the half file is ended without being applied")

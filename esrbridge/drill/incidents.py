@@ -1,4 +1,4 @@
-"""What every incident of the drill is: a trust's nights, a task in plain words, a way to tell, a model solution."""
+"""The base of every drill incident: a trust's nightly files, a briefing, checks and a model solution."""
 
 import random
 from abc import ABC, abstractmethod
@@ -12,7 +12,7 @@ from esrbridge.drill.stage import NOW, Place, Record, Seen, assignment, everybod
 Files = Sequence[tuple[str, bytes]]
 
 NOBODYS_REASON: Final = "from the command line"
-"""Ends the reasons that nobody gave."""
+"""The suffix of the default reason, used when the operator gave none."""
 
 
 class Shell(Protocol):
@@ -32,16 +32,16 @@ class Shell(Protocol):
 
 @dataclass(slots=True)
 class Verdict:
-    """What has to be so for an incident to be cleared: sentences, and whether they hold."""
+    """The conditions for an incident to count as resolved, and whether each is met."""
 
     points: list[tuple[bool, str]] = field(default_factory=list)
 
     def need(self, holds: object, sentence: str) -> None:
-        """Add something that has to be so."""
+        """Add a condition."""
         self.points.append((bool(holds), sentence))
 
     def need_reasons(self, deeds: Sequence[Mapping[str, Any]]) -> None:
-        """Need deeds, and beside each a reason that somebody gave."""
+        """Require at least one action, each with a reason that the operator gave."""
         given = [str(one["why"]).strip() for one in deeds]
         self.need(
             given and all(why and not why.endswith(NOBODYS_REASON) for why in given),
@@ -50,7 +50,7 @@ class Verdict:
 
     @property
     def cleared(self) -> bool:
-        """Whether everything is as it has to be."""
+        """Whether every check passed."""
         return all(holds for holds, _ in self.points)
 
 
@@ -74,11 +74,11 @@ class Incident(ABC):
         return self.place.section()
 
     def prepare(self) -> None:
-        """Lay out what has to be there before the first night."""
+        """Create whatever must exist before the first night."""
         self.place.prepare()
 
     def happens(self, number: int) -> None:
-        """Let happen what happens before a night's files come, other than files."""
+        """Apply any events other than files before a night's files arrive."""
         del number
 
     def night(self, number: int) -> Files:
@@ -98,11 +98,11 @@ class Incident(ABC):
 
     @abstractmethod
     def task(self) -> str:
-        """Return what the operator is told: what was heard, and no solution."""
+        """Return the operator's briefing, which describes the symptoms but not the solution."""
 
     @abstractmethod
     def check(self, seen: Seen) -> Verdict:
-        """Tell whether the incident is cleared, and cleared rightly."""
+        """Check that the incident was resolved correctly."""
 
     @abstractmethod
     def solve(self, shell: Shell) -> None:
@@ -113,7 +113,7 @@ class Incident(ABC):
         return self.place.feed_name(night, full=full), self.place.feed(night, records, full=full)
 
     def quiet(self, night: int) -> list[Record]:
-        """Return what a night without incident brings: somebody's new first name."""
+        """Return the records of an uneventful night: one changed first name."""
         one = self.people[night]
         return [person(one, first_name=f"Quiet{night}", last_update=f"2026-03-0{3 + night}"), assignment(one)]
 

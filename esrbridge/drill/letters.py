@@ -1,4 +1,4 @@
-"""Incidents of dead letters: a record that cannot succeed as it stands, and many that one mistake has made."""
+"""Dead letter incidents: one invalid record, and many failures caused by one profile mistake."""
 
 from importlib import resources
 from typing import Any, ClassVar, Final
@@ -15,7 +15,7 @@ WRONG: Final = "user_person_type X(20)"
 
 
 class Poison(Incident):
-    """A date that is none, in one record of a file."""
+    """An invalid date in one record of a file."""
 
     kind: ClassVar[str] = "poison"
 
@@ -33,7 +33,7 @@ class Poison(Incident):
         return [(name, content.replace(b"20260227", b"20260231"))]  # which no writer of ours would write
 
     def task(self) -> str:
-        """Return what the operator is told."""
+        """Return the operator's briefing."""
         return (
             f"A ward manager rings: the new starter with the person ID {self._starter} cannot log in to the learning "
             f"system. The personnel office reads from the contract: hired on {self._hired}. ESR will send nothing more "
@@ -41,7 +41,7 @@ class Poison(Incident):
         )
 
     def check(self, seen: Seen) -> Verdict:
-        """Tell whether it is cleared, and rightly."""
+        """Check that the incident was resolved correctly."""
         verdict = Verdict()
         letter = next(iter(seen.letters))
         verdict.need(letter.state == "resolved", "the case is closed because its record succeeded")
@@ -62,7 +62,7 @@ class Poison(Incident):
 
 
 class Burst(Incident):
-    """Records by the dozen that the trust's own profile refuses, wrongly."""
+    """Dozens of valid records are rejected by a mistake in the trust's own profile."""
 
     kind: ClassVar[str] = "burst"
 
@@ -90,7 +90,7 @@ class Burst(Incident):
         ]
 
     def task(self) -> str:
-        """Return what the operator is told."""
+        """Return the operator's briefing."""
         return (
             "Since Sunday there are dead letters by the dozen, where there never were any. ESR's service desk says "
             "that nothing is wrong with the files: since their last update a person's type "
@@ -99,7 +99,7 @@ class Burst(Incident):
         )
 
     def check(self, seen: Seen) -> Verdict:
-        """Tell whether it is cleared, and rightly."""
+        """Check that the incident was resolved correctly."""
         verdict = Verdict()
         outcomes = [(letter.state, letter.outcome) for letter in seen.letters]
         wanted = [("resolved", "applied")] * len(self._concerned)

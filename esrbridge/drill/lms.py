@@ -1,4 +1,4 @@
-"""Incident of a learning management system that does not let the bridge in any more."""
+"""An incident in which the LMS rejects the bridge's token."""
 
 from pathlib import Path
 from typing import Any, ClassVar, Final
@@ -39,7 +39,7 @@ class Barred(Incident):
         self._accepts(self._old)
 
     def happens(self, number: int) -> None:
-        """Before the last night the LMS gets another token."""
+        """Rotate the LMS's token before the last night."""
         if number == LAST_NIGHT:
             self._accepts(self._new)
 
@@ -58,7 +58,7 @@ class Barred(Incident):
         return [(TOKEN, self._new.encode())]
 
     def task(self) -> str:
-        """Return what the operator is told."""
+        """Return the operator's briefing."""
         return (
             f"{len(self._starters)} people who are new in ESR since the weekend wait for their accounts in the "
             "learning system. Its administrators write: on Sunday they exchanged the secrets of all interfaces, as "
@@ -66,7 +66,7 @@ class Barred(Incident):
         )
 
     def check(self, seen: Seen) -> Verdict:
-        """Tell whether it is cleared, and rightly."""
+        """Check that the incident was resolved correctly."""
         verdict = Verdict()
         wanted = {str(one) for one in (*self.people, *self._starters)}
         verdict.need(wanted <= seen.accounts.keys(), "everybody who is new has an account")

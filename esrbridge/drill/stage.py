@@ -1,6 +1,6 @@
-"""The stage of the drill: small invented trusts, their days, and what can be seen of them afterwards.
+"""The drill's fictional trusts, their files, and their state afterwards.
 
-ESR's and the LMS's files are written here, so that a drill is the same wherever and whenever it is held.
+ESR's and the LMS's files are generated here, so that a drill is reproducible.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -27,12 +27,12 @@ FIRST_DAY: Final = date(2026, 3, 4)
 
 LAST_NIGHT: Final = 5
 NOW: Final = "2026-03-09T11:00"
-"""Monday morning, UK local time: when the operator comes in."""
+"""Monday morning, UK local time, when the operator starts work."""
 
 COMPETENCE: Final = "NHS|CSTF|Fire Safety - 2 Years|"
 CERTIFICATION: Final = "FIRE"
 MAIL: Final = "mail"
-"""Folder of what others have sent to the operator, by trust."""
+"""The folder of files e-mailed to the operator, by trust."""
 
 Record = tuple[str, dict[str, str]]
 PROFILE: Final = load_profile("esr-cstf")
@@ -44,13 +44,13 @@ def day(night: int) -> date:
 
 
 def at(night: int, hour: int, minute: int = 0) -> datetime:
-    """Return a moment of a day: naive, UK local."""
+    """Return a naive UK local time on a night's business day."""
     return datetime.combine(day(night), time(hour, minute))
 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """One trust of the drill, and where its files lie."""
+    """One drill trust and the location of its files."""
 
     folder: Path
     vpd: str
@@ -151,7 +151,7 @@ def assignment(person_id: int) -> Record:
 
 
 def everybody(people: Sequence[int]) -> list[Record]:
-    """Return what a full file says of these people."""
+    """Return the records of a full file for these people."""
     competence = {
         "competence_id": "3100001",
         "competence_name": COMPETENCE,
@@ -165,7 +165,7 @@ def everybody(people: Sequence[int]) -> list[Record]:
 
 @dataclass(frozen=True, slots=True)
 class Seen:
-    """What is to be seen of one trust. ``accounts``: of its LMS, by person ID."""
+    """The observed state of one trust. ``accounts`` are its LMS accounts, by person ID."""
 
     report: Mapping[str, Any]
     letters: Sequence[store.AnyRow]
@@ -176,30 +176,30 @@ class Seen:
     accounts: Mapping[str, Mapping[str, Any]]
 
     def file(self, name: str) -> Mapping[str, Any]:
-        """Return what became of a file that came, or did not."""
+        """Return a file's status, or a placeholder if it was not received."""
         none = {"status": "not there", "code": "", "released": False}
         return next((one for one in self.report["files"] if one["name"] == name), none)
 
     def settled(self) -> bool:
-        """Whether every line of every file has its fate, and no file, letter or line waits."""
+        """Whether every line of every file has an outcome, with no pending file, dead letter or parked line."""
         ended = all(one["status"] in ("complete", "discarded") for one in self.report["files"])
         return ended and not self.report["dead_letters"] and not self.report["parked"]
 
     def did(self, *actions: str) -> list[Mapping[str, Any]]:
-        """Return what somebody did to files or letters."""
+        """Return the operator's actions on files or dead letters."""
         return [one for one in self.deeds if one["action"] in actions]
 
     def decided(self, *words: str) -> list[Mapping[str, Any]]:
-        """Return what somebody decided on accounts or completions."""
+        """Return the operator's decisions on accounts or completions."""
         return [one for one in self.decisions if one["decision"] in words]
 
     def closed(self) -> set[str]:
-        """Return whose accounts are closed in the LMS."""
+        """Return the person IDs of suspended LMS accounts."""
         return {key for key, one in self.accounts.items() if one["suspended"]}
 
 
 async def look(bridge: Bridge, place: Place, report: dict[str, Any]) -> Seen:
-    """Return what is to be seen of a trust now. ``report`` is its part of the status report."""
+    """Read a trust's current state. ``report`` is its part of the status report."""
     vpd = place.vpd
     async with bridge.readers["console"].trust(vpd) as connection:
         letters = (await connection.execute(select(store.LETTERS).where(store.LETTERS.c.vpd == vpd))).all()

@@ -55,7 +55,7 @@ def _serve(folder: Path) -> None:
 
 
 def _leave(_number: int, _frame: FrameType | None) -> None:
-    """Leave through the ``with`` blocks, and let no second signal interrupt them while they stop the servers."""
+    """Exit through the ``with`` blocks, ignoring further signals while they stop the servers."""
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.SIG_IGN)
     raise SystemExit(0)

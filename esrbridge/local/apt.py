@@ -52,7 +52,7 @@ def install_rabbitmq(apt_get: Path, log: Path, policy: Path = POLICY) -> None:
 
 @contextmanager
 def _services_forbidden(policy: Path) -> Iterator[None]:
-    """Forbid packages to start services while inside; put back afterwards what stood there."""
+    """Prevent packages from starting services, and restore the previous policy afterwards."""
     before = (policy.read_bytes(), policy.stat().st_mode) if policy.exists() else None
     policy.write_bytes(_FORBID)
     policy.chmod(0o755)

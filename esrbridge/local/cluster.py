@@ -51,10 +51,10 @@ SETTINGS = {
 
 @contextmanager
 def running_cluster(folder: Path) -> Iterator[str]:
-    """Give the superuser URL of the PostgreSQL whose data is in ``folder``; see ``esrbridge.local.postgres``.
+    """Yield the superuser URL of the PostgreSQL whose data is in ``folder``; see ``esrbridge.local.postgres``.
 
-    Every user holds a shared lock while inside, which the system takes back when the user is killed: who can have
-    the lock alone knows that a server still running belongs to nobody.
+    Every user holds a shared lock, which is released if it is killed. A process that gets the lock exclusively knows
+    that any running server is orphaned.
     """
     folder.mkdir(parents=True, exist_ok=True)
     cluster = Cluster(folder.resolve())
@@ -128,7 +128,7 @@ class Cluster:
         return True
 
     def stop(self) -> None:
-        """Stop the server in order, whoever started it; do nothing when none runs."""
+        """Stop the server gracefully, whichever process started it. Do nothing if none is running."""
         file = self.data / "postmaster.pid"
         pid = read_pid(file)
         if pid is None:
@@ -142,7 +142,7 @@ class Cluster:
             file.write_text(f"{NOBODY}\n" + file.read_text().partition("\n")[2])
 
     def _make(self, programs: Path) -> None:
-        """Make the data folder under another name first, so that one cut short is never taken for a whole one."""
+        """Initialise the data folder under a temporary name, so that an incomplete one is never used."""
         unfinished = self.folder / "pgdata.unfinished"
         shutil.rmtree(unfinished, ignore_errors=True)
         unfinished.mkdir(mode=0o700)

@@ -28,7 +28,7 @@ _log = logging.getLogger(__name__)
 
 
 class ContainerError(BackendUnavailableError):
-    """The Docker engine runs, but the container did not start: image not to be had, no space, no rights."""
+    """Docker is running but the container did not start: image unavailable, disk full or permission denied."""
 
     code = "CONTAINER"
 

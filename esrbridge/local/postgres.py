@@ -1,4 +1,4 @@
-"""A PostgreSQL for this machine: the one given, else a container, else the one that comes in a Python wheel."""
+"""Provides a local PostgreSQL: a configured URL, else a container, else the one in a Python wheel."""
 
 import logging
 import secrets

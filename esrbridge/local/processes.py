@@ -1,4 +1,4 @@
-"""Small helpers for looking after server processes: ports, locks, pids, waiting. Linux and macOS."""
+"""Helpers for managing server processes on Linux and macOS: ports, locks, PIDs and waiting."""
 
 import fcntl
 import os
@@ -52,7 +52,7 @@ def _reserve_port(port: int) -> bool:
 
 
 def wait_until(ready: Callable[[], bool], seconds: float, pause: float = 0.05) -> bool:
-    """Ask ``ready`` every ``pause`` seconds until it says yes; return False when ``seconds`` have passed."""
+    """Poll ``ready`` every ``interval`` seconds until it is true. Return False after ``seconds``."""
     deadline = time.monotonic() + seconds
     while not ready():
         if time.monotonic() >= deadline:
@@ -82,10 +82,10 @@ def read_pid(path: Path) -> int | None:
 
 
 def end_process(pid: int, mark: str, signals: tuple[signal.Signals, ...], seconds: float) -> None:
-    """End a process that is not our child: send the signals in turn, ``seconds`` apart, and a kill at the last.
+    """Stop a process that is not our child: send each signal, ``seconds`` apart, then SIGKILL.
 
-    ``mark`` is a text its command line must hold, so that a process id the system has given to somebody else since
-    is never touched. Raises ``BackendUnavailableError`` when it survives even the kill.
+    Its command line must contain ``marker``, so that a reused PID is never signalled. Raises
+    ``BackendUnavailableError`` if it survives SIGKILL.
     """
     for number in (*signals, signal.SIGKILL):
         if mark not in command_line(pid):
@@ -99,14 +99,14 @@ def end_process(pid: int, mark: str, signals: tuple[signal.Signals, ...], second
 
 @contextmanager
 def locked(path: Path) -> Iterator[None]:
-    """Hold an exclusive lock on a file while inside; wait for it. The system frees it when the holder dies."""
+    """Hold an exclusive file lock, waiting for it if necessary. The OS releases it if the holder dies."""
     with path.open("a") as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         yield
 
 
 def last_lines(path: Path, count: int = 15) -> str:
-    """Return the last lines of a log for an error sentence, or a remark that there is no log."""
+    """Return the last lines of a log for an error message, or a note that there is no log."""
     if not path.exists():
         return f"(no log at {path})"
     return "\n".join(path.read_text(errors="replace").splitlines()[-count:])

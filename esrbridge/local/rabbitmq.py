@@ -1,4 +1,4 @@
-"""A RabbitMQ for this machine: the one given, else a container, else a private node of the installed program."""
+"""Provides a local RabbitMQ: a configured URL, else a container, else a private node."""
 
 import logging
 import os
@@ -46,7 +46,7 @@ class LocalRabbitMQ:
     container: ContainerNode | None = field(default=None, repr=False)
 
     def kill(self) -> None:
-        """Cut the power: the node ends without a goodbye and writes nothing more. For tests of outages."""
+        """Kill the node abruptly, as a power cut would. For outage tests."""
         self._get_node().kill()
 
     def restart(self) -> None:

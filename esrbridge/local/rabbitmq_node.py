@@ -29,7 +29,7 @@ _AMQP_HEADER = b"AMQP\x00\x00\x09\x01"
 
 
 def answers(host: str, port: int) -> bool:
-    """Say whether a broker at this address speaks AMQP 0-9-1 by now."""
+    """Whether a broker at this address accepts AMQP 0-9-1 connections."""
     try:
         with socket.create_connection((host, port), timeout=2) as connection:
             connection.sendall(_AMQP_HEADER)
@@ -80,7 +80,7 @@ class PrivateNode:
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
 
     def end_orphans(self) -> None:
-        """End what an owner that was killed has left behind in this folder."""
+        """Stop processes left in this folder by an owner that was killed."""
         for name, mark in (("server", self._mark), ("epmd", "epmd -port")):
             pid = read_pid(self._pid_file(name))
             if pid is not None:
@@ -116,7 +116,7 @@ class PrivateNode:
         self._end("server", signal.SIGKILL)
 
     def _declarations_on_disk(self) -> bool:
-        """Say whether each quorum queue, which has a folder of its own, stands in the register of its node."""
+        """Whether every quorum queue's folder is listed in its node's registry file."""
         for register in (self.folder / "data").glob("*/quorum/*/names.dets"):
             known = register.read_bytes()
             queues = [path.name for path in register.parent.iterdir() if path.is_dir()]
@@ -125,7 +125,7 @@ class PrivateNode:
         return True
 
     def stop(self) -> None:
-        """Stop the node in order, and its epmd. Does nothing to what does not run."""
+        """Stop the node and its epmd gracefully, if they are running."""
         self._end("server", signal.SIGTERM)
         self._end("epmd", signal.SIGTERM)
 
@@ -157,7 +157,7 @@ class PrivateNode:
 
     def _launch(self, name: str, command: list[str], environment: dict[str, str]) -> subprocess.Popen[bytes]:
         with (self.folder / f"{name}.out").open("wb") as output:
-            # A session of its own: Ctrl-C in the terminal reaches us, who stop things in order, and not the broker.
+            # A separate session, so that Ctrl-C reaches only this process, which stops the broker gracefully.
             process = subprocess.Popen(  # noqa: S603
                 command,
                 cwd=self.folder,
@@ -175,7 +175,7 @@ class PrivateNode:
         return self.folder / f"{name}.pid"
 
     def _write_files(self) -> None:
-        # Of a cluster that is parted, the smaller half waits: two halves that both go on are never one again.
+        # In a network partition the minority pauses, because two active halves cannot be merged.
         (self.folder / "rabbitmq.conf").write_text(
             f"listeners.tcp.1 = 127.0.0.1:{self.port}\ncluster_partition_handling = pause_minority\n"
         )
@@ -188,7 +188,7 @@ class PrivateNode:
             cookie.write_text(shared.read_text() if shared else secrets.token_hex(20))
 
     def _environment(self) -> dict[str, str]:
-        """Our own environment without anything that speaks to RabbitMQ or Erlang, and the node's settings."""
+        """Return the environment without inherited RabbitMQ or Erlang variables, plus the node's settings."""
         ours = ("RABBITMQ_", "ERL_", "XDG_", "NOTIFY_SOCKET")
         kept = {name: value for name, value in os.environ.items() if not name.startswith(ours)}
         return kept | {

@@ -1,4 +1,4 @@
-"""The programs of the PostgreSQL in the wheel, and the account they run as when we are root."""
+"""Locates the PostgreSQL programs in the wheel, and the account they run under when started as root."""
 
 import hashlib
 import os

@@ -1,1 +1,1 @@
-"""What a folder's commands tell of its trusts."""
+"""Status reports on the trusts in a folder."""

@@ -1,4 +1,4 @@
-"""What a one-shot run tells, as one object for programs. Nothing personal is in it."""
+"""Builds the machine-readable report of a one-shot run. It contains no personal data."""
 
 from collections.abc import Mapping
 from typing import Any, Protocol
@@ -27,7 +27,7 @@ from shared.nights.book import NightBook
 
 
 class Seen(Protocol):
-    """What a report is made from: a bridge at work, or the tables of one that stands still."""
+    """The source of a report: a running bridge, or the tables of a stopped one."""
 
     @property
     def config(self) -> BridgeConfig: ...  # noqa: D102

@@ -1,4 +1,4 @@
-"""Which command shows more of a matter: an operator goes on from a report without looking anything up."""
+"""Maps each kind of issue to the command that shows its details, so that reports can suggest it."""
 
 import shlex
 from collections.abc import Mapping
@@ -30,11 +30,11 @@ SHOWN_BY: Final[Mapping[What, tuple[str, str]]] = {
     What.MISSING_IN_ESR: ("completions differences", "competency"),
     What.RESTRICTION: ("people restriction show", "people"),
 }
-"""The command, and the service that answers it. Other matters are shown by the report itself."""
+"""The command and the service that handles it. The report itself shows other kinds of issue."""
 
 
 def next_step(what: str, target: str, vpd: str) -> str:
-    """Return the command to type next, or nothing. A service whose address is not known here is named in capitals."""
+    """Return the command to run next, or an empty string. An unknown service URL is a placeholder in capitals."""
     if what not in SHOWN_BY:
         return ""
     command, service = SHOWN_BY[What(what)]

@@ -1,4 +1,4 @@
-"""Reports as people read them at a terminal, with the commands that show more. Nothing personal is in them."""
+"""Prints reports in the terminal, with suggested next commands. They contain no personal data."""
 
 import shlex
 from typing import Any, Final
@@ -15,7 +15,7 @@ from shared.codes import AccountCode
 from shared.esr.faults import is_warning
 
 NAME_WIDTH: Final = 40
-"""Names of ESR's files have fewer characters: one that is broken in two cannot be copied into the next command."""
+"""Wide enough for ESR file names, because a wrapped name cannot be copied into a command."""
 
 LETTERS_SHOWN: Final = 10
 
@@ -50,7 +50,7 @@ def show(report: dict[str, Any], screen: Console, target: str) -> None:
 
 
 def _show_trusts(trusts: dict[str, dict[str, Any]], screen: Console, target: str) -> None:
-    """Say at the end, where it is still on the screen, which of many trusts to look at."""
+    """List the trusts that need attention, last so that the list stays on screen."""
     left = {vpd: trust for vpd, trust in trusts.items() if needs_attention(trust)}
     screen.print(f"\n[bold]{len(left)} of {len(trusts)} trusts need somebody[/bold]")
     for vpd, trust in left.items():
@@ -65,7 +65,7 @@ def _show_step(command: str, screen: Console) -> None:
 
 
 def show_services(report: dict[str, Any], screen: Console, target: str) -> None:
-    """Print what running services say of trusts."""
+    """Print the status of each trust as reported by the running services."""
     for vpd, trust in report["trusts"].items():
         title = f"Trust {vpd}" if vpd.isdecimal() else "The installation"
         screen.print(f"\n[bold]{title}[/bold] {trust['name']}")
@@ -94,7 +94,7 @@ def _describe_issue(issue: dict[str, Any]) -> str:
 
 
 def _show_looks(trust: dict[str, Any], screen: Console) -> None:
-    """Print what somebody may want to look at."""
+    """Print warnings, late steps and absent people."""
     for file in trust["files"]:
         for warning in (fault for fault in file.get("faults", ()) if is_warning(fault["code"])):
             screen.print(f"  {file['name']}: {warning['code']}: {warning['text']}", style="yellow", markup=False)
@@ -113,7 +113,7 @@ def _show_looks(trust: dict[str, Any], screen: Console) -> None:
 def _files_table(trust: dict[str, Any]) -> Table:
     settled = all(file["adds_up"] for file in trust["files"] if file["accounted"])
     title = "Every line accounted for" if settled else "Lines are still at work"
-    # Without a frame the usual fates fit beside a whole name in 80 columns.
+    # Without a frame, the usual outcomes fit beside a full file name in 80 columns.
     table = Table(title=title, title_justify="left", box=SIMPLE_HEAD, show_edge=False, padding=(0, 1, 0, 0))
     widest = max((len(file["name"]) for file in trust["files"]), default=0)
     table.add_column("file", overflow="fold", width=min(widest, NAME_WIDTH) or None)

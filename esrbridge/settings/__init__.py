@@ -1,1 +1,1 @@
-"""What people set before services run: what is wrong with it, and the passwords of the services."""
+"""Settings validation and the services' database passwords."""

@@ -1,4 +1,4 @@
-"""All that can be wrong with settings, found before they are used."""
+"""Validates settings before they are used."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -17,7 +17,7 @@ _SEE_MANUAL = "See docs/notices.md."
 
 
 def faults_in(path: Path, *, secrets: bool) -> tuple[list[str], list[Fault]]:
-    """Return the trusts that are named, and everything that is wrong, in order of file and line."""
+    """Return the configured trusts and all validation errors, ordered by file and line."""
     reading = read_settings(path)
     found = list(_of_console(reading)) if secrets else []
     if secrets:

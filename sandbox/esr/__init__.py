@@ -1,1 +1,1 @@
-"""An invented ESR for one trust."""
+"""A simulated ESR for one trust."""

@@ -1,7 +1,7 @@
-"""How the sandbox's ESR judges one completion record: field rules (R1xx) first, then business rules (B2xx).
+"""Validates a completion record as ESR does: field rules (R1xx) first, then business rules (B2xx).
 
-The rules are restated here from the file format, not shared with the product. Texts hold column names and ids only.
-Not modelled: B210 (rating scales) and B212 (organisations without a declaration of alignment).
+The rules are implemented independently of the product, from the file format. Messages contain only column names and
+ids. Not modelled: B210 (rating scales) and B212 (organisations without a declaration of alignment).
 """
 
 from collections.abc import Callable, Mapping
@@ -13,7 +13,7 @@ from sandbox.esr.format import add_months, day_text, is_moment, moment_text, par
 from sandbox.esr.hr import add_achievement
 from sandbox.esr.ledger import Ledger, Reference, Values
 
-#: Longest text each completion column may hold; dates are checked as dates.
+# Maximum length of each text column. Dates are validated separately.
 _LENGTHS: Final = {
     "lms_reference": 50,
     "vpd_code": 3,
@@ -50,7 +50,7 @@ _COPIED: Final = ("proficiency_level", "certification_date", "certification_meth
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """The answer to one record; ``code`` is blank when there is nothing to remark."""
+    """The confirmation for one record. ``code`` is empty if there is no error or warning."""
 
     status: str = "SUCCESS"
     kind: str = ""
@@ -69,7 +69,7 @@ def _warn(code: str, text: str, element_id: str) -> Verdict:
 
 
 class Judge:
-    """Judges and loads the records of one completion file, within one transaction on the ledger."""
+    """Validates and loads the records of one completion file, in one ledger transaction."""
 
     def __init__(self, ledger: Ledger, vpd: str, now: datetime) -> None:
         self._ledger = ledger
@@ -77,7 +77,7 @@ class Judge:
         self._now = now
 
     def judge(self, fields: list[str]) -> Verdict:
-        """Return the verdict on one record, and store what it achieved when it is good."""
+        """Validate one record, store its achievement if it is valid, and return the result."""
         if fields[0] == "TCA":
             return self._completion(values_of(fields))
         if fields[0] == "TCD":
@@ -162,7 +162,7 @@ class Judge:
         return _fail("B203", f"No assignment or application in scope on {given['date_from']}")
 
     def _load(self, given: Values) -> Verdict:
-        """Store the achievement under a new element id; a correction takes the place of what it corrects."""
+        """Store the achievement under a new element id. A correction replaces the original."""
         if given["change_reason"] == "CORRECTION":
             self._take_back(given["replaces_reference"])
         values = {
@@ -216,7 +216,7 @@ def _claim(given: Mapping[str, str]) -> str:
 
 
 def _again(given: Mapping[str, str], before: Reference) -> Verdict:
-    """Answer a reference that was loaded before: a faithful repeat is confirmed, anything else is refused."""
+    """Handle a reference that was loaded before: confirm an identical record and reject any other."""
     if before.loaded and before.claim == _claim(given) and given["change_reason"] != "CORRECTION":
         return _already(before.element_id)
     return _fail("R104", "change_reason value is not in the list for a reference that was used before")

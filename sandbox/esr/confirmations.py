@@ -1,7 +1,7 @@
-"""How the sandbox's ESR reads a confirmation (CTC) of one of its own feed files.
+"""Parses the confirmation (CTC) of a feed file that the simulated ESR sent.
 
-Strictly, and by its own code: a confirmation that does not add up, or speaks of a record that was never sent at that
-place, is broken as a whole.
+The parser is strict and independent of the product's. A confirmation whose counts are inconsistent, or that refers to a
+record not sent at that position, is rejected as a whole.
 """
 
 from collections.abc import Callable, Sequence
@@ -11,7 +11,7 @@ from typing import Final
 from sandbox.esr.format import ENCODING, INTERFACE_VERSION, LAYOUTS, NEVER, FileName, is_moment, parse_name, split
 
 Sent = Callable[[str], Sequence[tuple[str, str]] | None]
-"""From a feed file's name to the (record type, key) of each record as it was sent; None for a file never sent."""
+"""Returns the (record type, key) of each record in a feed file, or None if no file of that name was sent."""
 
 _COUNTS: Final = ("records_read", "records_success", "records_warning", "records_failed")
 _LEVELS: Final = ("", "INFO", "WARNING", "ERROR")
@@ -20,12 +20,12 @@ _LONGEST_TEXT: Final = 200
 
 
 class BrokenReturnError(ValueError):
-    """A file that came back breaks the format; the text says how and holds no more than names, counts and ids."""
+    """A file from the bridge violates the format. The message contains only file names, counts and ids."""
 
 
 @dataclass(frozen=True, slots=True)
 class Confirmed:
-    """What a confirmation says of one feed file as a whole."""
+    """The summary of one feed file in a confirmation."""
 
     confirmation: str
     file: str
@@ -38,14 +38,14 @@ class Confirmed:
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """A record that was not loaded: its place in the feed file, and why."""
+    """A record that was not loaded: its position in the feed file and the error code."""
 
     position: int
     code: str
 
 
 def read_confirmation(name: str, content: bytes, vpd: str, sent: Sent) -> tuple[Confirmed, list[Refused]]:
-    """Return what a confirmation says. Raises BrokenReturnError."""
+    """Parse a confirmation into its summary and rejected records. Raises InvalidInboundFileError."""
     records = _open(name, content, vpd)
     confirmed = _read_summary(name, records[0])
     known = sent(confirmed.file)
@@ -57,7 +57,7 @@ def read_confirmation(name: str, content: bytes, vpd: str, sent: Sent) -> tuple[
 
 
 def check_name(name: str, kind: str, vpd: str) -> FileName:
-    """Return the parts of a name that is spelt as the format has it. Raises BrokenReturnError."""
+    """Parse a file name and check its spelling, kind and VPD. Raises InvalidInboundFileError."""
     parts = parse_name(name)
     if parts is None or str(parts) != name or parts.kind != kind:
         raise BrokenReturnError("the name is not spelt as the format has it")
@@ -67,7 +67,7 @@ def check_name(name: str, kind: str, vpd: str) -> FileName:
 
 
 def strict_lines(content: bytes) -> list[str]:
-    """Return the lines of a file each of which ends with CR LF. Raises BrokenReturnError."""
+    """Split a file whose every line must end with CR LF. Raises InvalidInboundFileError."""
     *lines, rest = content.decode(ENCODING).split("\r\n")
     if rest or not all(lines) or any("\r" in one or "\n" in one for one in lines):
         raise BrokenReturnError("not every line ends with CR LF, or one is blank")
@@ -75,7 +75,7 @@ def strict_lines(content: bytes) -> list[str]:
 
 
 def _open(name: str, content: bytes, vpd: str) -> list[dict[str, str]]:
-    """Return the records between a sound header and a sound trailer: one CFH, then CFDs."""
+    """Validate the header and trailer and return the records between them: one CFH, then CFDs."""
     parts = check_name(name, "CTC", vpd)
     lines = [split(one) for one in strict_lines(content)]
     header = lines[0] if lines else []
@@ -129,7 +129,7 @@ def _read_summary(name: str, said: dict[str, str]) -> Confirmed:
 def _read_details(
     confirmed: Confirmed, details: Sequence[dict[str, str]], known: Sequence[tuple[str, str]]
 ) -> list[Refused]:
-    """Return the records that were not loaded; each is told once, by the type and key it was sent with."""
+    """Return the rejected records. Each must appear once, with the type and key that it was sent with."""
     refused: list[Refused] = []
     last = warned = 0
     for said in details:

@@ -1,8 +1,7 @@
-"""The ESR file format as the sandbox's ESR writes and reads it.
+"""Reads and writes the ESR file format for the simulated ESR.
 
-This is a second, independent implementation of the ``esr-cstf`` profile, on purpose: it shares no code with the
-product's reader and writer, so a mistake made there shows here. Columns are known by name; a record is a mapping of
-column name to text, and absent columns are empty.
+This deliberately shares no code with the product's implementation of the ``esr-cstf`` profile, so that a mistake in
+either is detected. A record is a mapping of column name to text; absent columns are empty.
 """
 
 import re
@@ -18,7 +17,7 @@ INTERFACE_VERSION: Final = "01"
 #: Oracle's open end of an effective-dated slice.
 END_OF_TIME: Final = "47121231"
 
-#: Stands for "no previous run" in the header of a full file.
+# Means "no previous run" in the header of a full file.
 NEVER: Final = "00000000 000000"
 
 _SPARE: Final = {count: " ".join(f"unused_{n}" for n in range(1, count + 1)) for count in (1, 2, 3, 4)}
@@ -99,22 +98,22 @@ def parse_name(name: str) -> FileName | None:
 
 
 def day_text(day: date) -> str:
-    """Return a date as the files write it: ``YYYYMMDD``."""
+    """Format a date as ``YYYYMMDD``."""
     return f"{day:%Y%m%d}"
 
 
 def moment_text(moment: datetime) -> str:
-    """Return a UK local time as the files write it: ``YYYYMMDD HHMMSS``."""
+    """Format a UK local time as ``YYYYMMDD HHMMSS``."""
     return f"{moment:%Y%m%d %H%M%S}"
 
 
 def midnight(day: date) -> str:
-    """Return 00:00 of a day as the files write it; windows run from midnight to midnight."""
+    """Format 00:00 on a day. File windows run from midnight to midnight."""
     return f"{day_text(day)} 000000"
 
 
 def parse_day(text: str) -> date | None:
-    """Return the date written as ``YYYYMMDD``, or None when it is not a day of the calendar."""
+    """Parse ``YYYYMMDD``; return None if it is not a valid date."""
     if not _DAY.fullmatch(text):
         return None
     try:
@@ -124,7 +123,7 @@ def parse_day(text: str) -> date | None:
 
 
 def is_moment(text: str) -> bool:
-    """Tell whether a text is a valid ``YYYYMMDD HHMMSS``."""
+    """Return whether the text is a valid ``YYYYMMDD HHMMSS``."""
     if not _MOMENT.fullmatch(text) or parse_day(text[:8]) is None:
         return False
     return int(text[9:11]) < 24 and int(text[11:13]) < 60 and int(text[13:]) < 60
@@ -142,10 +141,10 @@ def add_months(day: date, months: int) -> date:
 
 
 def line(kind: str, values: Mapping[str, str]) -> str:
-    """Return one record without its line end.
+    """Format one record, without its line ending.
 
-    Raises ValueError for a column the record type does not have, and for a value holding a delimiter or line end:
-    the format has no escape, so such a value cannot be written.
+    Raises ValueError for an unknown column, and for a value containing a delimiter or line ending, because the format
+    has no escaping.
     """
     columns = LAYOUTS[kind]
     if unknown := values.keys() - set(columns):
@@ -162,12 +161,12 @@ def split(record: str) -> list[str]:
 
 
 def values_of(fields: list[str]) -> dict[str, str]:
-    """Name the fields of one record; the caller has checked their number."""
+    """Map column names to a record's fields. The caller has checked the field count."""
     return dict(zip(LAYOUTS[fields[0]], fields[1:], strict=True))
 
 
 def lines_of(content: bytes) -> list[str]:
-    """Return the lines of a file, blank ones left out. Only CR and LF end a line: 0x85 is data in ISO-8859-1."""
+    """Return a file's non-blank lines. Only CR and LF end a line: 0x85 is data in ISO-8859-1."""
     text = content.decode(ENCODING).replace("\r\n", "\n").replace("\r", "\n")
     return [one for one in text.split("\n") if one]
 
@@ -183,7 +182,7 @@ def compose(name: FileName, *, created: str, previous: str, current: str, record
 
 
 def write_atomically(path: Path, content: bytes) -> None:
-    """Write a file so that a reader of its folder sees all of it or nothing of it."""
+    """Write a file under a temporary name and rename it, so that readers never see it partly written."""
     path.parent.mkdir(parents=True, exist_ok=True)
     part = path.with_name(f".{path.name}.part")
     part.write_bytes(content)

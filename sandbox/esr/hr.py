@@ -1,7 +1,7 @@
-"""What the invented trust's recruitment, workforce and learning teams do to its records in ESR.
+"""Simulates the changes that a trust's recruitment, workforce and learning teams make in ESR.
 
-Each action takes the day it happens on and leaves the records as ESR would send them: a change of state ends the
-current date slice and begins another; a hire keeps the person id and the assignment id.
+Each action takes its effective day and leaves the records as ESR would send them: a change of state ends the current
+date slice and starts another; a hire keeps the person id and the assignment id.
 """
 
 from collections.abc import Mapping
@@ -32,7 +32,7 @@ _IN_A_LATER_SLICE: Final = {"projected_hire_date": "", "vacancy_id": ""}
 
 
 class HumanResources:
-    """The teams of one trust, working within one transaction on its ledger."""
+    """HR actions for one trust, within one ledger transaction."""
 
     def __init__(self, ledger: Ledger, vpd: str, dice: Random) -> None:
         self.ledger = ledger
@@ -72,7 +72,7 @@ class HumanResources:
         return person_id
 
     def engage(self, start: date) -> str:
-        """Register somebody who is already an employee since ``start``; returns the person id."""
+        """Register an existing employee who started on ``start``; returns the person id."""
         who, person_id = self._newcomer()
         number = str(self.ledger.number("employee"))
         self.ledger.put(
@@ -95,7 +95,7 @@ class HumanResources:
         self.ledger.put("ASA", {**columns, **_employed(f"{number}-2", start), "primary_assignment": "N", "fte": "0"})
 
     def advance(self, person_id: str, today: date) -> None:
-        """Move an application one status on, as far as Offer Accepted."""
+        """Move an application to its next status, as far as Offer Accepted."""
         application = self._assignments(person_id)[-1]
         status = _NEXT_STATUS.get(application["user_assignment_status"])
         if status is None:
@@ -105,7 +105,7 @@ class HumanResources:
         self.ledger.move(person_id, "applicant")
 
     def has_accepted(self, person_id: str) -> bool:
-        """Tell whether an applicant has accepted the offer."""
+        """Return whether an applicant has accepted the offer."""
         return self._assignments(person_id)[-1]["user_assignment_status"] == "Offer Accepted"
 
     def hire(self, person_id: str, today: date) -> None:
@@ -125,13 +125,13 @@ class HumanResources:
         self.ledger.move(person_id, "employee")
 
     def withdraw(self, person_id: str) -> None:
-        """Take an application back: its assignment is deleted, the person stays."""
+        """Withdraw an application: delete its assignment but keep the person."""
         for key in sorted({one["assignment_id"] for one in self._assignments(person_id)}):
             self.ledger.remove("ASA", key)
         self.ledger.move(person_id, "withdrawn")
 
     def leave(self, person_id: str, last_day: date) -> None:
-        """End somebody's employment: every assignment is terminated from the day after the last one."""
+        """End an employment. Every assignment is terminated from the day after ``last_day``."""
         after, last = last_day + timedelta(days=1), day_text(last_day)
         changes = {
             "actual_termination_date": last,
@@ -155,7 +155,7 @@ class HumanResources:
         self.ledger.move(person_id, "left")
 
     def rehire(self, person_id: str, today: date) -> None:
-        """Bring a leaver back: same person id and employee number, a new hire date and a new assignment."""
+        """Rehire a leaver with the same person id and employee number, a new hire date and a new assignment."""
         person = self._person(person_id)
         number = person["employee_number"]
         slug = f"{ascii_slug(person['first_name'], person['last_name'])}.{person_id}"
@@ -173,7 +173,7 @@ class HumanResources:
         self.ledger.move(person_id, "employee")
 
     def rename(self, person_id: str, today: date) -> None:
-        """Give somebody another last name from today on."""
+        """Change a person's last name from today."""
         person = self._person(person_id)
         name = last_name(self.dice)
         while name == person["last_name"]:
@@ -182,7 +182,7 @@ class HumanResources:
         self.ledger.new_slice("PRA", person, today, changes)
 
     def pause_or_return(self, person_id: str, today: date) -> None:
-        """Send somebody at work on leave, or bring somebody on leave back to work."""
+        """Put a working employee on leave, or return one from leave."""
         current = self._open_assignments(person_id)[0]
         back = current["user_assignment_status"] in PAUSED_STATUSES
         changes = {
@@ -193,7 +193,7 @@ class HumanResources:
         self.ledger.new_slice("ASA", current, today, changes)
 
     def train(self, person_id: str, competence: Competence, on: date, entered: date | None = None) -> str:
-        """Enter a competence achieved on a day, with the expiry its period gives; returns the element id."""
+        """Record a competence with the expiry that its period gives; returns the element id."""
         values = {
             "competency_name": self._names[competence.competence_id],
             "date_from": day_text(on),
@@ -221,7 +221,7 @@ class HumanResources:
         return [one for one in latest.values() if one["system_assignment_status"] != "TERM_ASSIGN"]
 
     def _now(self, today: date) -> str:
-        """Return an office-hours time of a day, to the second."""
+        """Return a random timestamp within a day's office hours."""
         return moment_text(datetime.combine(today, time(9)) + timedelta(seconds=self.dice.randrange(8 * 3600)))
 
     def _person_columns(self, who: Identity, person_id: str, start: date) -> Values:

@@ -1,4 +1,4 @@
-"""How the sandbox's ESR reads a completion file (CMP) and words its confirmation (CMC)."""
+"""Parses a completion file (CMP) and builds its confirmation (CMC) for the simulated ESR."""
 
 from dataclasses import dataclass
 from datetime import datetime
@@ -15,7 +15,7 @@ EXPECTED: Final = "next CMP"
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """The verdict on one record, with what the confirmation repeats of it."""
+    """The result of one record, with the fields that the confirmation echoes."""
 
     position: int
     kind: str
@@ -23,14 +23,14 @@ class Line:
     verdict: Verdict
 
     def answer(self, confirmation: str) -> Answer:
-        """Return the same for the post book."""
+        """Return the result in the form that the file log stores."""
         said = self.verdict
         return Answer(
             confirmation, self.position, self.reference, said.status, said.code, said.person_id, said.element_id
         )
 
     def record(self) -> str:
-        """Return the CFD record; only a success has an id of ESR's own."""
+        """Format the CFD record. Only a loaded record has an ESR id."""
         said = self.verdict
         return line(
             "CFD",
@@ -49,16 +49,16 @@ class Line:
 
 
 def check_repeat(name: str, mail: Mail) -> None:
-    """Raise FileRefusedError when a file of this name was answered before, whatever this one holds."""
+    """Raise FileRefusedError if a file of this name was confirmed before, whatever its content."""
     if mail.is_name_known(name):
         raise FileRefusedError("F007", "File already loaded; ignored")
 
 
 def open_file(name: str, content: bytes, vpd: str, ledger: Ledger) -> list[list[str]]:
-    """Return the fields of each record of a completion file; raises FileRefusedError when the file breaks the format.
+    """Return the fields of each record of a completion file. Raises FileRefusedError for a format error.
 
-    The sequence counter starts at 1. A refused file uses its number up, and after a gap the count goes on from the
-    number received: what was in a refused or missing file has to come again in a new one.
+    The sequence starts at 1. A refused file consumes its number, and after a gap the sequence continues from the number
+    received. The records of a refused or missing file must be sent again in a new file.
     """
     parts = parse_name(name)
     if parts is None or parts.kind != "CMP":
@@ -88,7 +88,7 @@ def _check_sequence(parts: FileName, ledger: Ledger) -> None:
 
 def _check_header(first: list[list[str]], name: str, vpd: str) -> None:
     header = first[0] if first else []
-    # The first file of a sender follows no other: its previous run is the null timestamp, as in a full file.
+    # A sender's first file has the null timestamp as its previous run, like a full file.
     times = [*header[2:3], *header[5:6], *(one for one in header[4:5] if one != NEVER)]
     if len(header) != 7 or header[0] != "HDR" or not all(map(is_moment, times)):
         raise FileRefusedError("F002", "Header missing or has the wrong number of columns")
@@ -108,7 +108,7 @@ def _bad_trailer(after_header: list[list[str]]) -> FileRefusedError:
 
 
 def judge_all(records: list[list[str]], ledger: Ledger, vpd: str, now: datetime) -> list[Line]:
-    """Return the verdict on every record of a sound file, in file order."""
+    """Load every record of a valid file and return the results in file order."""
     judge = Judge(ledger, vpd, now)
     return [
         Line(position, fields[0], fields[1] if len(fields) > 1 else "", judge.judge(fields))
@@ -117,7 +117,7 @@ def judge_all(records: list[list[str]], ledger: Ledger, vpd: str, now: datetime)
 
 
 def summary(name: str, lines: list[Line]) -> str:
-    """Return the CFH record of a file that was read: what became of its records, added up."""
+    """Format the CFH record of a processed file, with the totals of its records."""
     failed = sum(one.verdict.status == "FAIL" for one in lines)
     warned = sum(one.verdict.status == "SUCCESS" and one.verdict.kind == "WARNING" for one in lines)
     values = {
@@ -135,7 +135,7 @@ def summary(name: str, lines: list[Line]) -> str:
 
 
 def refused(name: str, refusal: FileRefusedError) -> str:
-    """Return the CFH record of a file of which nothing was loaded."""
+    """Format the CFH record of a file that was refused as a whole."""
     repeat = refusal.file_code == "F007"
     return line(
         "CFH",

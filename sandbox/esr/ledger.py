@@ -1,7 +1,7 @@
-"""What the invented trust's ESR knows, and what of it has not been sent yet.
+"""Stores the simulated ESR's records and tracks which have been sent.
 
-The ledger holds records as ESR sends them: one row per key and date slice, with the columns by name. Each row is
-sent, waiting for the next changes file, or held back until the one after it.
+There is one row per key and date slice. Each row is either sent, pending for the next changes file, or held back until
+the file after that.
 """
 
 import json
@@ -48,7 +48,7 @@ create table if not exists request (day text primary key, file text not null) wi
 create table if not exists complaint (file text not null, text text not null)
 """
 
-#: Where each record type keeps its key and, when it is effective-dated, the start of its slice.
+# The key column of each record type and, if it is effective-dated, the column that starts its slice.
 _KEYS: Final[Mapping[str, tuple[str, str | None]]] = {
     "ORA": ("organisation_id", None),
     "LCA": ("location_id", None),
@@ -73,17 +73,17 @@ Values = dict[str, str]
 
 
 def key_column(kind: str) -> str:
-    """Return the column that holds the key of a record type, empty for a type that is no record of a feed file."""
+    """Return the key column of a record type; empty if the type does not occur in feed files."""
     deleted = next((added for added, delete in _DELETES.items() if delete == kind), kind)
     return _KEYS[deleted][0] if deleted in _KEYS else ""
 
 
 @dataclass(frozen=True, slots=True)
 class Reference:
-    """A completion reference that has been loaded once.
+    """A completion reference that has been loaded at some time.
 
-    ``claim`` says what was completed (person, competence, date achieved); ``loaded`` turns false when the completion
-    is withdrawn or corrected, and ``element_id`` is no longer in the trust's records then.
+    ``claim`` identifies the completion (person, competence, date achieved). ``loaded`` becomes false when it is
+    withdrawn or corrected, and ``element_id`` is then no longer among the trust's records.
     """
 
     lms_reference: str
@@ -104,12 +104,12 @@ class Ledger:
         return database.counter(self._db, name, _FIRST_NUMBERS.get(name, 1))
 
     def setting(self, name: str) -> str | None:
-        """Return a remembered value, None when it was never set."""
+        """Return a stored setting, or None."""
         row = self._db.execute("select value from meta where name = ?", (name,)).fetchone()
         return str(row["value"]) if row else None
 
     def set(self, name: str, value: str) -> None:
-        """Remember a value under a name."""
+        """Store a setting."""
         self._db.execute("insert or replace into meta (name, value) values (?, ?)", (name, value))
 
     def put(self, kind: str, values: Mapping[str, str], pending: int = NEXT_FILE) -> None:
@@ -129,16 +129,16 @@ class Ledger:
         )
 
     def new_slice(self, kind: str, old: Mapping[str, str], start: date, changes: Mapping[str, str]) -> None:
-        """End a slice the day before ``start`` and begin another with changed columns.
+        """End a slice the day before ``start`` and start another with the changed columns.
 
-        A slice that began on the same day is replaced: two slices of one record never begin together.
+        A slice that started on the same day is replaced, so two slices of a record never have the same start.
         """
         ended = {"effective_end": day_text(start - timedelta(days=1)), "last_update": changes["last_update"]}
         self.put(kind, {**old, **ended})
         self.put(kind, {**old, "effective_end": END_OF_TIME, **changes, "effective_start": day_text(start)})
 
     def remove(self, kind: str, key: str) -> None:
-        """Delete all slices of a record; the next changes file says so in a delete record."""
+        """Delete all slices of a record and queue a delete record for the next changes file."""
         self._db.execute("delete from record where kind = ? and key = ?", (kind, key))
         self._db.execute("insert or replace into deletion values (?, ?, ?)", (_DELETES[kind], key, NEXT_FILE))
 
@@ -162,7 +162,7 @@ class Ledger:
         return [json.loads(row["body"]) for row in rows]
 
     def keys(self, kind: str, *, sent: bool) -> list[str]:
-        """Return the keys of one type; with ``sent``, only of records that a file has already carried."""
+        """Return the keys of one record type; with ``sent``, only those already sent in a file."""
         condition = " and pending = 0" if sent else ""
         rows = self._db.execute(f"select key from record where kind = ?{condition} order by key", (kind,))  # noqa: S608
         return [row["key"] for row in rows]
@@ -176,7 +176,7 @@ class Ledger:
         return [row["key"] for row in rows]
 
     def move(self, person_id: str, state: str) -> None:
-        """Note what a person now is: interviewed, applicant, employee, withdrawn or left."""
+        """Set a person's state: interviewed, applicant, employee, withdrawn or left."""
         self._db.execute("insert or replace into person values (?, ?)", (person_id, state))
 
     def people(self, state: str) -> list[str]:
@@ -196,13 +196,13 @@ class Ledger:
         return found
 
     def mark_sent(self, *, everything: bool) -> None:
-        """Take the records just written off the waiting list; ``everything`` also those held back."""
+        """Mark the pending records as sent; with ``everything``, also those held back."""
         limit = FILE_AFTER_NEXT if everything else NEXT_FILE
         for table in ("record", "deletion"):
             self._db.execute(f"update {table} set pending = {SENT} where pending between 1 and ?", (limit,))  # noqa: S608
 
     def release_held(self) -> None:
-        """Let records held back for one file go into the next."""
+        """Queue the held-back records for the next file."""
         self._db.execute(f"update record set pending = {NEXT_FILE} where pending = {FILE_AFTER_NEXT}")  # noqa: S608
 
     def reference(self, lms_reference: str) -> Reference | None:
@@ -211,7 +211,7 @@ class Ledger:
         return Reference(*row) if row else None
 
     def remember(self, reference: Reference) -> None:
-        """Store that a completion reference has been loaded, or taken back."""
+        """Store that a completion reference was loaded or withdrawn."""
         self._db.execute("insert or replace into reference values (?, ?, ?, ?, ?)", astuple(reference))
 
     def _deletions(self, kind: str) -> list[str]:

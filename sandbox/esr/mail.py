@@ -1,4 +1,4 @@
-"""The files ESR has sent and answered, remembered so that a crash neither loses one nor sends one twice."""
+"""Records the files that the simulated ESR has sent and confirmed, so that a crash loses or repeats none."""
 
 import sqlite3
 from collections.abc import Iterable
@@ -11,7 +11,7 @@ from sandbox.esr.format import FileName, write_atomically
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What one confirmation file said of one record."""
+    """The result of one record in one confirmation file."""
 
     confirmation: str
     position: int
@@ -23,13 +23,13 @@ class Answer:
 
 
 class Mail:
-    """The trust's post book within one open transaction."""
+    """The trust's log of outgoing and confirmed files, within one open transaction."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._db = connection
 
     def queue_file(self, name: FileName, folder: Path, content: bytes) -> Path:
-        """Note a file to be written once this transaction is committed, so that a crash cannot lose it."""
+        """Queue a file to be written after this transaction commits, so that a crash cannot lose it."""
         self._db.execute(
             "insert into outgoing values (?, ?, ?, ?, ?)",
             (str(name), name.kind, name.day.isoformat(), str(folder), content),
@@ -37,50 +37,50 @@ class Mail:
         return folder / str(name)
 
     def is_ours(self, name: str) -> bool:
-        """Tell whether this ESR made a file of this name."""
+        """Return whether this ESR created a file of this name."""
         return self._db.execute("select 1 from outgoing where name = ?", (name,)).fetchone() is not None
 
     def file_of(self, kind: str, day: date) -> Path | None:
-        """Return the file of a kind made for a day, None when there is none yet."""
+        """Return the file of this kind created for a day, or None."""
         row = self._db.execute(
             "select folder, name from outgoing where kind = ? and day = ?", (kind, day.isoformat())
         ).fetchone()
         return Path(row["folder"], row["name"]) if row else None
 
     def deliver(self) -> None:
-        """Write the files noted but not known to be written; again after a crash, with the same bytes."""
+        """Write the queued files. After a crash this writes them again with the same bytes."""
         rows = self._db.execute("select folder, name, content from outgoing where content is not null order by rowid")
         for folder, name, content in rows.fetchall():
             write_atomically(Path(folder, name), content)
             self._db.execute("update outgoing set content = null where name = ?", (name,))
 
     def see_inbox(self, names: Iterable[str]) -> None:
-        """Note which answered files are gone from the inbox: a name that comes back later is a repeat."""
+        """Record which confirmed files have left the inbox. A name that reappears later is a duplicate."""
         present = set(names)
         known = {row["name"] for row in self._db.execute("select distinct name from answered where present = 1")}
         self._db.executemany("update answered set present = 0 where name = ?", [(one,) for one in known - present])
 
     def is_answered(self, name: str, digest: str) -> bool:
-        """Tell whether exactly this file was answered and has been lying in the inbox since."""
+        """Return whether exactly this file was confirmed and has been in the inbox ever since."""
         row = self._db.execute(
             "select 1 from answered where name = ? and digest = ? and present = 1", (name, digest)
         ).fetchone()
         return row is not None
 
     def is_name_known(self, name: str) -> bool:
-        """Tell whether a file of this name was answered before, whatever it held."""
+        """Return whether a file of this name was confirmed before, whatever its content."""
         return self._db.execute("select 1 from answered where name = ?", (name,)).fetchone() is not None
 
     def note_answered(self, name: str, digest: str) -> None:
-        """Note that a file has been answered."""
+        """Record that a file has been confirmed."""
         self._db.execute("insert or replace into answered values (?, ?, 1)", (name, digest))
 
     def note_answer(self, answer: Answer) -> None:
-        """Store what was said of one record."""
+        """Store the result of one record."""
         self._db.execute("insert into answer values (?, ?, ?, ?, ?, ?, ?)", astuple(answer))
 
     def answers(self, lms_reference: str) -> list[Answer]:
-        """Return everything ever said of a reference, oldest first."""
+        """Return all results for a reference, oldest first."""
         rows = self._db.execute(
             "select * from answer where lms_reference = ? order by confirmation, position", (lms_reference,)
         )

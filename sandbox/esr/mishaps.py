@@ -1,4 +1,4 @@
-"""What can be wrong with a completion file or a confirmation when it arrives: pure changes of a file's bytes."""
+"""Pure functions that corrupt the bytes of a completion file or confirmation, for fault injection."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -9,25 +9,25 @@ from sandbox.esr.format import FileName, compose, line, lines_of, moment_text, s
 
 
 def cut_short(content: bytes) -> bytes:
-    """Return a file that lost its last data record on the way: its trailer counts one more than there is (F005)."""
+    """Remove the last data record but leave the trailer's count, which gives F005."""
     lines = lines_of(content)
     return ("\r\n".join((*lines[:-2], lines[-1])) + "\r\n").encode("iso-8859-1")
 
 
 def with_records(content: bytes, change: Callable[[list[str]], list[str]]) -> bytes:
-    """Return a sound file whose data records were changed; its trailer counts those that are there now."""
+    """Change a file's data records and correct the trailer's count."""
     header, *records, _ = lines_of(content)
     changed = change(records)
     return ("\r\n".join((header, *changed, f"TRL~{len(changed)}")) + "\r\n").encode("iso-8859-1")
 
 
 def answered_in_part(content: bytes, dice: Random) -> bytes:
-    """Return a confirmation that leaves out some answers; its summary still counts all."""
+    """Remove random results from a confirmation, leaving its summary unchanged."""
     return with_records(content, lambda records: [*records[:1], *(one for one in records[1:] if dice.random() < 0.5)])
 
 
 def with_a_stranger(content: bytes) -> bytes:
-    """Return a confirmation that also answers something nobody sent."""
+    """Add a result for a record that was never sent."""
     stranger = {
         "record_position": "999",
         "confirmed_record_type": "TCA",
@@ -38,7 +38,7 @@ def with_a_stranger(content: bytes) -> bytes:
 
 
 def said_again(name: FileName, content: bytes, sequence: int, now: datetime) -> tuple[FileName, bytes]:
-    """Return the same answers in a confirmation of another number."""
+    """Return a copy of a confirmation under another sequence number."""
     again = replace(name, day=now.date(), sequence=sequence)
     header, *records, _ = lines_of(content)
     previous = split(header)[4]

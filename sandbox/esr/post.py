@@ -1,8 +1,7 @@
-"""The post between the bridge and an ESR: by a seed, it loses, delays, repeats and damages what it carries.
+"""A transport between the bridge and ESR that loses, delays, repeats and corrupts files, reproducibly.
 
-The bridge's folders are at one end (``to-esr``, ``from-esr``), the ESR's at the other. Feed files and what is said of
-them arrive unharmed: the mishaps are those of completions and of their confirmations. What was carried is kept, so
-that a test can look at every file as it left.
+It copies between the bridge's folders (``to-esr``, ``from-esr``) and ESR's. Faults affect only completion files and
+their confirmations. Every file sent is retained for tests to inspect.
 """
 
 from dataclasses import dataclass, field
@@ -15,16 +14,16 @@ from sandbox.esr import mishaps as esr_mishaps
 from sandbox.esr.format import FileName, parse_name, write_atomically
 
 SAID_AGAIN: Final = 50_000_000
-"""Numbers of confirmations that say again what another said; ESR's own count does not come so far."""
+"""Added to the sequence number of a duplicated confirmation. ESR's own sequence never gets this high."""
 
 
 class ChangedFileError(Exception):
-    """A file stands where ESR collects that was there before with other bytes. No file may ever do so."""
+    """The bridge wrote different bytes under the name of a file that it had already sent. This must never happen."""
 
 
 @dataclass(frozen=True, slots=True)
 class Mishaps:
-    """How often what happens: shares between 0 and 1, of completion files (``sent``) and of confirmations."""
+    """The probability of each fault, for completion files (``sent_...``) and for confirmations."""
 
     sent_lost: float = 0.0
     sent_late: float = 0.0
@@ -48,23 +47,23 @@ ROUGH: Final = Mishaps(
 
 @dataclass(slots=True)
 class Post:
-    """Carries the files of one trust. ``here``: the bridge's folder of the trust; ``there``: the ESR's."""
+    """Transfers one trust's files between the bridge's folder and ESR's."""
 
     here: Path
     there: Path
     dice: Random
     mishaps: Mishaps = CALM
     sent: dict[str, bytes] = field(default_factory=dict)
-    """Every file that left the bridge, as it was when it first stood there."""
+    """Every file that the bridge sent, as first seen."""
     happened: list[str] = field(default_factory=list)
-    """What went wrong so far: mishap and file."""
+    """The faults injected so far, each with its file name."""
     _brought: set[str] = field(default_factory=set)
     _waiting: list[tuple[datetime, Path, bytes]] = field(default_factory=list)
 
     def carry(self, now: datetime) -> None:
-        """Carry what stands at either end; then what is due of what was delayed. ``now``: UK local time.
+        """Transfer new files in both directions, then the delayed files that are due.
 
-        Raises ChangedFileError.
+        ``now`` is UK local time. Raises ChangedFileError.
         """
         for path in _files(self.here / "to-esr"):
             self._take_there(path.name, path.read_bytes(), now)
@@ -78,7 +77,7 @@ class Post:
             write_atomically(path, content)
 
     def collected(self) -> None:
-        """Have ESR clear its inbox of what it has read, as it does once a day."""
+        """Empty ESR's inbox, as ESR does once a day."""
         for path in _files(self.there / "to-esr"):
             path.unlink()
 
@@ -132,7 +131,7 @@ class Post:
         return SAID_AGAIN + parts.sequence
 
     def _mishap(self, name: str, *kinds: str) -> str:
-        """Decide which of several mishaps befalls a file; at most one does."""
+        """Choose at most one of these faults for a file."""
         for kind in kinds:
             if self.dice.random() < getattr(self.mishaps, kind):
                 self.happened.append(f"{kind} {name}")

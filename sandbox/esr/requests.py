@@ -1,4 +1,4 @@
-"""How the sandbox's ESR reads a request for a full file (CSR), and when it takes one."""
+"""Parses and validates a request for a full file (CSR) for the simulated ESR."""
 
 from datetime import date, datetime, time
 from typing import Final
@@ -6,16 +6,16 @@ from typing import Final
 from sandbox.esr.confirmations import BrokenReturnError, check_name, strict_lines
 from sandbox.esr.format import is_moment, split
 
-#: Every request bears this number: it is told from others by its day.
+# Every request has this sequence number. Requests differ only in their day.
 NUMBER: Final = 1
 
 
 def read_request(name: str, content: bytes, vpd: str, now: datetime, sent_up_to: date | None) -> date:
-    """Return the day at whose midnight the full file shall be made.
+    """Return the day at whose midnight the full file is to be created.
 
-    ``now`` is when the request was delivered, naive UK time; ``sent_up_to`` where the last window ended. A request
-    lies before its moment, and the moment is the end of a window that is not closed yet: else records would be missing
-    or come twice. Raises BrokenReturnError.
+    ``now`` is the delivery time in naive UK time, and ``sent_up_to`` is the end of the last window. The request must
+    arrive before the requested time, which must be the end of a window that is still open; otherwise records would be
+    missed or repeated. Raises InvalidInboundFileError.
     """
     parts = check_name(name, "CSR", vpd)
     lines = [split(one) for one in strict_lines(content)]

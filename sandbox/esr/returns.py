@@ -1,4 +1,4 @@
-"""What comes back to the sandbox's ESR besides completions: confirmations of its files, and requests for a full one."""
+"""Stores the bridge's responses to the simulated ESR's feed: confirmations and requests for a full file."""
 
 import hashlib
 import sqlite3
@@ -15,13 +15,13 @@ from sandbox.esr.requests import read_request
 
 
 class Returns:
-    """The part of the post book that holds what was sent record by record, and what came back."""
+    """The records sent in each feed file and the responses to them, within one open transaction."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._db = connection
 
     def note_sent(self, file: str, records: Iterable[str]) -> None:
-        """Remember type and key of each record of a feed file, in file order."""
+        """Store the type and key of each record of a feed file, in file order."""
         body = zlib.compress("\n".join("~".join(_sent_as(split(one))) for one in records).encode())
         self._db.execute("insert or ignore into sent values (?, ?)", (file, body))
 
@@ -34,9 +34,9 @@ class Returns:
         return [(kind, key) for kind, _, key in (one.partition("~") for one in text.split("\n"))] if text else []
 
     def take(self, folder: Path, vpd: str, now: datetime, sent_up_to: date | None) -> None:
-        """Read what lies in ``folder`` and has not been read; ``now`` is naive UK time.
+        """Read the new confirmations and requests in ``folder``; ``now`` is naive UK time.
 
-        What is broken, or comes again under its name with other bytes, is complained of.
+        An invalid file, or one that reuses a name with other bytes, is recorded as a violation.
         """
         for path in sorted(folder.glob("*"), key=_order):
             kind = _kind(path)
@@ -52,16 +52,16 @@ class Returns:
                 self.complain(path.name, str(error))
 
     def requested(self, up_to: date) -> list[date]:
-        """Return the days for which a full file is due by ``up_to`` and has not been made, in order."""
+        """Return the days up to ``up_to`` for which a requested full file has not been created, in order."""
         rows = self._db.execute("select day from request where file = '' and day <= ? order by day", (str(up_to),))
         return [date.fromisoformat(row["day"]) for row in rows]
 
     def fulfil(self, day: date, file: str) -> None:
-        """Note which file a request was fulfilled by."""
+        """Record the file that fulfilled a request."""
         self._db.execute("update request set file = ? where day = ?", (file, day.isoformat()))
 
     def confirmed(self, file: str) -> Confirmed | None:
-        """Return the last thing said of a feed file, other than that it came twice; None when nothing was said yet."""
+        """Return a feed file's latest confirmation, preferring any status to DUPLICATE; None if there is none."""
         row = self._db.execute(
             "select * from confirmed where file = ? order by status = 'DUPLICATE', rowid desc", (file,)
         ).fetchone()
@@ -73,11 +73,11 @@ class Returns:
         return [Refused(*row) for row in rows]
 
     def complain(self, file: str, text: str) -> None:
-        """Note that a file is not as it should be."""
+        """Record that a file violates the protocol."""
         self._db.execute("insert into complaint values (?, ?)", (file, text))
 
     def complaints(self) -> list[str]:
-        """Return every complaint, oldest first."""
+        """Return every violation, oldest first."""
         return [f"{row['file']}: {row['text']}" for row in self._db.execute("select * from complaint order by rowid")]
 
     def _is_new(self, name: str, content: bytes) -> bool:
@@ -102,7 +102,7 @@ class Returns:
         )
 
     def _check_count(self, name: str) -> None:
-        """Complain of a gap: confirmations are numbered without one, from whatever number the first has."""
+        """Record a violation if confirmation numbers have a gap. The first may have any number."""
         parts = parse_name(name)
         row = self._db.execute("select confirmation from confirmed order by rowid desc").fetchone()
         last = parse_name(row["confirmation"]) if row else None
@@ -111,7 +111,7 @@ class Returns:
 
 
 def _sent_as(fields: list[str]) -> tuple[str, str]:
-    """Return type and key of a record as it was sent; the key of a record of no known width is blank."""
+    """Return a record's type and key. The key is empty if the record has an unexpected number of fields."""
     kind = fields[0]
     column = key_column(kind)
     width = len(LAYOUTS.get(kind, ())) + 1
@@ -119,7 +119,7 @@ def _sent_as(fields: list[str]) -> tuple[str, str]:
 
 
 def _kind(path: Path) -> str:
-    """Return CTC or CSR for a file that means to be one, in any letter case; else nothing."""
+    """Return CTC or CSR if the file name suggests one, in any letter case; otherwise an empty string."""
     upper = path.name.upper()
     if not upper.endswith(".DAT") or not path.is_file():
         return ""

@@ -1,8 +1,7 @@
-"""An invented ESR for one trust: it sends people and competences, answers the completions it is sent, and reads what
-is said of its own files.
+"""A simulated ESR for one trust: sends people and competences, confirms completions and reads confirmations.
 
-Everything it knows lies in one sqlite file. Each call is one transaction, and a file is noted in that transaction
-before it is written, so a killed process loses nothing and says nothing twice. The same seed gives the same files.
+All state is in one SQLite file. Each call is one transaction, and a file is queued in that transaction before it is
+written, so a killed process neither loses nor repeats anything. The same seed gives the same files.
 """
 
 import hashlib
@@ -29,13 +28,13 @@ _FULL: Final = ("ORA", "LCA", "POA", "CDA", "PRA", "ASA", "CMA")
 _SENT_UP_TO: Final = "feed window end"
 _LAST_CONFIRMATION: Final = "last CMC run"
 
-#: ESR makes its feed files at this time of the morning, for the window that ended at midnight.
+# ESR creates its feed files at this time, for the window that ended at midnight.
 _CREATED: Final = time(3, 15)
 
 
 @dataclass(frozen=True, slots=True)
 class _Books:
-    """The trust's records and post book, open for one transaction."""
+    """The trust's stores, open for one transaction."""
 
     ledger: Ledger
     mail: Mail
@@ -43,9 +42,9 @@ class _Books:
 
 
 class SandboxEsr:
-    """The ESR of the trust ``vpd`` (three digits), with its state in the sqlite file ``state``.
+    """The ESR of the trust ``vpd`` (three digits), with its state in the SQLite file ``state``.
 
-    Raises ConfigurationError when the state file was made for another trust or seed, or when days do not go forward.
+    Raises ConfigurationError if the state file was created for another trust or seed, or if days go backwards.
     """
 
     def __init__(self, state: Path, vpd: str, *, seed: int = 1) -> None:
@@ -55,14 +54,14 @@ class SandboxEsr:
         database.create(state, SCHEMA, {"vpd": vpd, "seed": str(seed)})
 
     def populate(self, people: int, day: date) -> None:
-        """Invent the trust as it stands at 00:00 of ``day``. A trust that has been populated stays as it is."""
+        """Generate the trust as at 00:00 on ``day``. Does nothing if it is already populated."""
         with self._open() as books:
             if books.ledger.setting("populated") is None:
                 trust.found(books.ledger, self._vpd, self._seed, people, day)
                 books.ledger.set("populated", day.isoformat())
 
     def write_full(self, folder: Path, day: date) -> Path:
-        """Write the full file (CSF) whose window ends at 00:00 of ``day``; returns the one made before, if any."""
+        """Write the full file (CSF) whose window ends at 00:00 on ``day``, or return the existing one."""
         with self._open() as books:
             path = books.mail.file_of("CSF", day)
             if path is None:
@@ -72,11 +71,11 @@ class SandboxEsr:
         return path
 
     def write_requested(self, folder: Path, now: datetime) -> list[Path]:
-        """Write the full files that were asked for and whose moment has come by ``now``; without a zone UK time.
+        """Write the requested full files that are due by ``now``, which is UK time if naive.
 
-        Each shows the trust as it stands at the midnight that was asked for, so the day before it is lived first, if
-        no changes file has done so; the next changes file begins there. Call it on that morning instead of
-        ``write_changes``, or after it.
+        Each shows the trust as at the requested midnight, so the previous day is simulated first unless a changes file
+        has done that; the next changes file starts there. Call this on that morning instead of ``write_changes``, or
+        after it.
         """
         local = now.astimezone(LONDON) if now.tzinfo else now
         with self._open() as books:
@@ -89,10 +88,10 @@ class SandboxEsr:
         return paths
 
     def write_changes(self, folder: Path, day: date, *, with_faults: bool = True) -> Path:
-        """Live the day before ``day``, then write what changed (CSC) since the last file up to 00:00 of ``day``.
+        """Simulate the day before ``day``, then write the changes file (CSC) up to 00:00 on ``day``.
 
-        Each file holds a competence of a person who comes only in the next file, and ``with_faults`` one record that
-        can never be loaded. Returns the file made before, if this day was written already.
+        Each file contains a competence of a person who only arrives in the next file and, ``with_faults``, one invalid
+        record. Returns the existing file if this day was already written.
         """
         with self._open() as books:
             path = books.mail.file_of("CSC", day)
@@ -110,11 +109,11 @@ class SandboxEsr:
         return path
 
     def answer(self, to_esr: Path, from_esr: Path, now: datetime) -> list[Path]:
-        """Answer every completion file (CMP) in ``to_esr`` that has not been answered, in date and number order.
+        """Confirm every new completion file (CMP) in ``to_esr``, in date and number order.
 
-        Confirmations (CTC) and requests (CSR) that lie there are read first and remembered: see ``truth``. A name that
-        was answered before and comes again, after it had gone or with other bytes, is a duplicate. ``now`` without a
-        zone is UK local time. Returns the confirmations (CMC) written to ``from_esr``.
+        Confirmations (CTC) and requests (CSR) in that folder are read and stored first: see ``inspect``. A confirmed
+        name that reappears, or whose bytes change, is a duplicate. A naive ``now`` is UK local time. Returns the
+        confirmations (CMC) written to ``from_esr``.
         """
         local = now.astimezone(LONDON) if now.tzinfo else now
         inbox = sorted(filter(_looks_like_completions, to_esr.glob("*")), key=_order)
@@ -126,9 +125,9 @@ class SandboxEsr:
         return paths
 
     def end_competence(self, competence_id: str, last_day: date) -> None:
-        """End a competence's definition; the next changes file says so, and later completions of it are refused (B205).
+        """End a competence definition. The next changes file reports it, and later completions are refused (B205).
 
-        Raises ConfigurationError when there is no such competence. Ending it again on that day changes nothing.
+        Idempotent. Raises ConfigurationError if there is no such competence.
         """
         with self._open() as books:
             held = books.ledger.latest("CDA", competence_id)
@@ -139,12 +138,12 @@ class SandboxEsr:
                 books.ledger.put("CDA", held | {"date_to": ended})
 
     def expect_completions_from(self, sequence: int) -> None:
-        """Set the number of the next completion file, for a trust that joins while the count is running."""
+        """Set the expected number of the next completion file, for a trust whose sequence has already started."""
         with self._open() as books:
             books.ledger.set(esr_inbox.EXPECTED, str(sequence))
 
     def truth(self) -> "Truth":
-        """Return a view on what this ESR holds, for tests."""
+        """Return a read-only view of this ESR's state, for tests."""
         return Truth(self._state)
 
     @contextmanager
@@ -163,7 +162,7 @@ class SandboxEsr:
         return path
 
     def _live_up_to(self, ledger: Ledger, day: date) -> None:
-        """Let the day before ``day`` happen, unless it has; nothing happens in a trust that was not invented here."""
+        """Simulate the day before ``day`` if that has not happened. Does nothing for an imported trust."""
         last = _sent_up_to(ledger)
         if last is not None and last < day and ledger.setting("populated") is not None:
             self._live(ledger, day - timedelta(days=1))
@@ -204,7 +203,7 @@ class SandboxEsr:
 
 
 def _queue_feed(books: _Books, folder: Path, name: FileName, previous: str, records: list[str]) -> Path:
-    """Note a feed file to be written; the end of its window is where the next one begins."""
+    """Queue a feed file. The next window starts where this one ends."""
     books.ledger.set(_SENT_UP_TO, name.day.isoformat())
     books.returns.note_sent(str(name), records)
     created = moment_text(datetime.combine(name.day, _CREATED))
@@ -218,7 +217,7 @@ def _sent_up_to(ledger: Ledger) -> date | None:
 
 
 def _check_window(books: _Books, day: date, least_days: int) -> date:
-    """Return the end of the last window; a changes file needs one to go on from, and time goes forward."""
+    """Return the end of the last window. A changes file needs a previous window, and days must go forward."""
     last = _sent_up_to(books.ledger)
     if last is None and least_days:
         raise ConfigurationError("A changes file follows a full file; write the full file first.")

@@ -1,4 +1,4 @@
-"""The invented trust: how it is founded, and what happens in it on one day."""
+"""Generates a fictional trust and simulates its days."""
 
 from datetime import date, timedelta
 from math import ceil
@@ -18,8 +18,8 @@ _LOCATION: Final = "700001"
 _HOSPITAL: Final = "500001"
 _LOCAL_IDS: Final = frozenset(one.competence_id for one in LOCAL)
 
-#: In every hundred people of a new trust these places are applicants, with these statuses; the places are spread out
-#: so that a small trust has some too.
+# Positions in each hundred people of a new trust that are applicants, with their statuses. They are spread out so that
+# a small trust has some too.
 _APPLICANTS: Final = {
     5: "Offer Accepted",
     21: "Offered Post Conditional",
@@ -29,12 +29,12 @@ _APPLICANTS: Final = {
     85: "Offered Post Conditional",
 }
 
-#: And these have left; everybody else is an employee.
+# Positions that are leavers. Everyone else is an employee.
 _LEAVERS: Final = frozenset({9, 25, 41, 57, 73, 89})
 
 
 def found(ledger: Ledger, vpd: str, seed: int, people: int, day: date) -> None:
-    """Invent the trust as it stands at 00:00 of ``day``: places, posts, competences and ``people`` people."""
+    """Generate the trust as at 00:00 on ``day``: organisations, positions, competences and ``people`` people."""
     dice = dice_for(seed, vpd, "found")
     _places(ledger, vpd)
     _competences(ledger, vpd)
@@ -78,7 +78,7 @@ def _places(ledger: Ledger, vpd: str) -> None:
 
 
 def _post(ledger: Ledger, number: int, title: str, organisation_id: str, updated: str) -> None:
-    """Create a post and say that it needs fire safety: requirements travel beside achievements in CMA records."""
+    """Create a position that requires fire safety. Requirements are CMA records, like achievements."""
     fire = COMPETENCES[0]
     position = {
         "position_id": str(610000 + number),
@@ -125,7 +125,7 @@ def _competences(ledger: Ledger, vpd: str) -> None:
 
 
 def _person(teams: HumanResources, place: int, dice: Random, day: date) -> None:
-    """Invent one person; ``place`` in a hundred decides between applicant, leaver and employee."""
+    """Generate one person. ``index`` (0 to 99) decides between applicant, leaver and employee."""
     if status := _APPLICANTS.get(place):
         person_id = teams.apply(_days_before(day, dice, 5, 40), status)
         _history(teams, person_id, dice, day, fullness=0.3)
@@ -143,7 +143,7 @@ def _person(teams: HumanResources, place: int, dice: Random, day: date) -> None:
 
 
 def _history(teams: HumanResources, person_id: str, dice: Random, day: date, fullness: float) -> None:
-    """Enter what somebody has learnt: mostly current, some expired, a few with the cycle before as well."""
+    """Add a person's training: mostly current, some expired, a few with the previous cycle as well."""
     for competence in COMPETENCES:
         if dice.random() >= competence.held_by * fullness:
             continue
@@ -159,7 +159,7 @@ def _days_before(day: date, dice: Random, least: int, most: int) -> date:
 
 
 class TrustDay:
-    """One day of trust life. Nobody is touched twice, so each change of the day can be told from the others."""
+    """One simulated day. Each person changes at most once, so the day's changes can be told apart."""
 
     def __init__(self, ledger: Ledger, vpd: str, seed: int, today: date) -> None:
         self._ledger = ledger
@@ -169,7 +169,7 @@ class TrustDay:
         self._touched: set[str] = set()
 
     def live(self) -> None:
-        """Let the day happen; every change waits for the next changes file, one newcomer for the file after it."""
+        """Simulate the day. Changes go into the next changes file, and one new applicant into the file after it."""
         self._recruit()
         self._part()
         self._change()
@@ -181,7 +181,7 @@ class TrustDay:
         for person_id in self._some(accepted, 0.25):
             self._teams.hire(person_id, self._today)
         applicants = self._ledger.people("applicant")
-        known = set(self._ledger.keys("PRA", sent=True))  # an applicant not sent yet cannot be taken back
+        known = set(self._ledger.keys("PRA", sent=True))  # an applicant who was never sent cannot be withdrawn
         for person_id in self._some(
             [one for one in applicants if one in known], 0.04, at_least=1 if len(applicants) > 3 else 0
         ):
@@ -213,7 +213,7 @@ class TrustDay:
             self._ledger.remove("CMA", self._dice.choice(elements))
 
     def _due(self, person_id: str) -> Competence | None:
-        """Choose what somebody learns today: the competence held longest ago, or never."""
+        """Choose the competence that the person achieved longest ago, or never."""
         newest: dict[str, date] = {}
         for one in self._ledger.of_person("CMA", person_id):
             newest[one["competence_id"]] = max(held_from(one), newest.get(one["competence_id"], date.min))
@@ -221,7 +221,7 @@ class TrustDay:
         return min(free, key=lambda one: newest.get(one.competence_id, date.min), default=None)
 
     def _apply(self) -> None:
-        """Take on new applicants; one of them ESR sends a day late, after a competence of theirs."""
+        """Add new applicants. ESR sends one of them a day late, after one of their competences."""
         size = len(self._ledger.keys("PRA", sent=False))
         for _ in range(ceil(size * 0.002)):
             self._teams.apply(self._today, self._dice.choice(list(APPLICANT_STATUSES)[:2]), NEXT_FILE)
@@ -229,7 +229,7 @@ class TrustDay:
         self._teams.train(late, self._dice.choice(COMPETENCES), self._today - timedelta(days=200), self._today)
 
     def _some(self, people: list[str], share: float, at_least: int = 1) -> list[str]:
-        """Choose a share of the people nobody has touched today."""
+        """Choose a share of the people who have not changed today."""
         free = [one for one in people if one not in self._touched]
         chosen = self._dice.sample(free, min(len(free), max(at_least, round(len(free) * share))))
         self._touched.update(chosen)
@@ -237,7 +237,7 @@ class TrustDay:
 
 
 def impossible_record(ledger: Ledger, vpd: str, today: date) -> dict[str, str]:
-    """Return a competence that can never be loaded: it was achieved on 31 February."""
+    """Return a competence record that can never be loaded: its date is 31 February."""
     fire = COMPETENCES[0]
     person_id = ledger.people("employee")[0] if ledger.people("employee") else "9000000"
     return {

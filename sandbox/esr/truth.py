@@ -1,4 +1,4 @@
-"""What the sandbox's ESR holds and was told, for tests."""
+"""A read-only view of the simulated ESR's state, for tests."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -13,7 +13,7 @@ from sandbox.esr.returns import Returns
 
 
 class Truth:
-    """What the sandbox's ESR really holds. Reads only; every call sees the latest state."""
+    """Reads the simulated ESR's state. Every call sees the latest data."""
 
     def __init__(self, state: Path) -> None:
         self._state = state
@@ -42,7 +42,7 @@ class Truth:
         return [one for one in self.assignments(person_id) if one["effective_end"] == END_OF_TIME]
 
     def achievements(self, person_id: str) -> list[Values]:
-        """Return the competences a person holds, in the order they were entered."""
+        """Return a person's competences in the order they were entered."""
         with self._ledger() as ledger:
             return ledger.of_person("CMA", person_id)
 
@@ -52,18 +52,18 @@ class Truth:
             return {one["competence_id"]: one["competence_name"] for one in ledger.all("CDA")}
 
     def answers(self, lms_reference: str) -> list[Answer]:
-        """Return everything ESR ever said of a completion reference, oldest first."""
+        """Return all of ESR's results for a completion reference, oldest first."""
         with database.transaction(self._state) as connection:
             return Mail(connection).answers(lms_reference)
 
     def loaded(self, lms_reference: str) -> str | None:
-        """Return the element id under which a completion is held because of this reference, None when it is not."""
+        """Return the element id that this reference was loaded as; None if it is not loaded."""
         with self._ledger() as ledger:
             reference = ledger.reference(lms_reference)
         return reference.element_id if reference and reference.loaded else None
 
     def confirmed(self, file_name: str) -> Confirmed | None:
-        """Return what was said of a feed file, status and counts; None while nothing was said."""
+        """Return a feed file's confirmed status and counts; None if it has not been confirmed."""
         with database.transaction(self._state) as connection:
             return Returns(connection).confirmed(file_name)
 
@@ -73,7 +73,7 @@ class Truth:
             return [(one.position, one.code) for one in Returns(connection).refused(file_name)]
 
     def complaints(self) -> list[str]:
-        """Return what was wrong with confirmations and requests, oldest first: file name and sentence."""
+        """Return the protocol violations in confirmations and requests, oldest first: file name and message."""
         with database.transaction(self._state) as connection:
             return Returns(connection).complaints()
 

@@ -1,8 +1,8 @@
-"""A sandbox ESR that goes on: it looks at a trust's folders again and again and answers what it finds.
+"""Runs the simulated ESR continuously: polls a trust's folders and confirms new files.
 
-Confirmations and requests it reads too: a full file is written once the moment has come that was asked for. It also
-takes in feed files that somebody else put into ``from-esr``: what a real ESR sends it holds, so it must be able
-to judge completions of those people. An ESR that invented its own trust takes in nothing.
+It also reads confirmations and requests, and writes a requested full file when it is due. Feed files that something
+else put into ``from-esr`` are imported, so that completions of those people can be validated as a real ESR would. An
+ESR that generated its own trust imports nothing.
 """
 
 import time
@@ -32,10 +32,10 @@ def watch(
     rounds: int = 0,
     clock: Clock | None = None,
 ) -> Iterator[str]:
-    """Yield a line for each file taken in or written; ``folder`` holds ``to-esr`` and ``from-esr``.
+    """Yield a line for each file imported or written; ``folder`` contains ``to-esr`` and ``from-esr``.
 
-    ``every`` is the pause between two rounds in seconds; ``rounds`` ends the watch after so many, 0 never.
-    Raises ConfigurationError when ``state`` belongs to another trust or seed.
+    Stops after ``max_polls``, or never if that is 0. Raises ConfigurationError if ``state`` belongs to another trust or
+    seed.
     """
     esr = SandboxEsr(state, vpd, seed=seed)
     clock = clock or SystemClock()
@@ -54,10 +54,11 @@ def watch(
 
 
 def take_in(state: Path, vpd: str, from_esr: Path) -> list[str]:
-    """Load feed files this ESR does not know yet, in the order of their numbers; return their names.
+    """Import new feed files in sequence order and return their names.
 
-    A file without a trailer is still being written and waits for the next call. Records of the wrong width are left
-    out, and so are deletes of anything but assignments and competences: this ESR keeps no history of the rest.
+    A file without a trailer is still being written and is left for the next call. Records with the wrong number of
+    fields are skipped, as are deletes of anything but assignments and competences, because this ESR keeps no history of
+    the rest.
     """
     found = filter(None, (parse_name(path.name) for path in from_esr.glob("*")))
     feeds = sorted((one for one in found if one.vpd == vpd and one.kind in _FEEDS), key=lambda one: one.sequence)

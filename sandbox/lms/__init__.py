@@ -1,1 +1,1 @@
-"""An invented learning management system, simpler than any product."""
+"""A simulated learning management system, simpler than any real product."""

@@ -1,4 +1,4 @@
-"""The HTTP face of the sandbox's LMS."""
+"""The HTTP API of the simulated LMS."""
 
 import secrets
 from collections.abc import Awaitable, Callable
@@ -25,16 +25,16 @@ class Batch(BaseModel):
 
 
 class Answers(BaseModel):
-    """One answer for each operation, in the same order."""
+    """One result for each operation, in the same order."""
 
     answers: list[Answer]
 
 
 def create_app(lms: SandboxLms, *, token: str) -> FastAPI:
-    """Return the web application of one LMS; every path but ``/health`` wants ``Authorization: Bearer <token>``.
+    """Return the LMS's web application. Every path but ``/health`` needs ``Authorization: Bearer <token>``.
 
-    Besides the answers it gives 401 without the token, 404, 413 for more than 200 operations, 422 for a body of the
-    wrong shape (the body is not repeated in the answer), 429 over the rate limit and 503 during an outage.
+    Error statuses: 401 without the token, 404, 413 for more than 200 operations, 422 for an invalid body (which is not
+    echoed), 429 over the rate limit and 503 during an outage.
     """
     app = FastAPI(title="Sandbox LMS", docs_url=None, redoc_url=None)
 

@@ -1,7 +1,7 @@
-"""Job assignments, organisations and positions of the sandbox's LMS.
+"""Job assignments, organisations and positions of the simulated LMS.
 
-As in Totara: an organisation, a position, a manager and the manager's own job must be there before a job can name
-them, an organisation's parent before the organisation; nobody manages themself. Job idnumbers are unique on the site.
+As in Totara, an organisation, a position, a manager and the manager's job must exist before a job can refer to them,
+and a parent before its child organisation. Nobody can be their own manager. Job idnumbers are unique on the site.
 """
 
 import sqlite3
@@ -33,7 +33,7 @@ class PutJob(BaseOperation):
 
 
 class RemoveJob(BaseOperation):
-    """Take a job assignment away; one that is not there is fine."""
+    """Remove a job assignment. Succeeds if it does not exist."""
 
     operation: Literal["remove_job"]
     job: Text = ""

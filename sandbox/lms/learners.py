@@ -1,4 +1,4 @@
-"""What learners do in the sandbox's LMS by themselves, and the files that tell of it."""
+"""Simulates learners' own activity in the LMS and exports their completions."""
 
 import csv
 import io
@@ -26,7 +26,7 @@ HEADER: Final = (
     "method",
 )
 
-#: A certification that ends within so many days is worth renewing.
+# A certification that expires within this period is due for renewal.
 NEAR_EXPIRY: Final = timedelta(days=60)
 _OPENS: Final = time(8, 30)
 _OFFICE_SECONDS: Final = 9 * 3600
@@ -43,7 +43,7 @@ class Export:
 
 
 def live(db: sqlite3.Connection, seed: str, day: date, share: float) -> int:
-    """Let learners complete things on a day, once; returns how many completions that day has."""
+    """Simulate a day's completions, once, and return how many that day has."""
     lived = db.execute("select completions from lived where day = ?", (day.isoformat(),)).fetchone()
     if lived is not None:
         return int(lived["completions"])
@@ -57,7 +57,7 @@ def live(db: sqlite3.Connection, seed: str, day: date, share: float) -> int:
 
 
 def _learn(db: sqlite3.Connection, dice: Random, idnumber: str, day: date) -> bool:
-    """Complete one certification that is expired, near expiry or not held; False when there is none."""
+    """Complete one certification that is expired, near expiry or missing. Return False if there is none."""
     due = db.execute(
         "select c.idnumber, c.active_months from certification c "
         "left join held h on h.certification = c.idnumber and h.idnumber = ? "
@@ -78,7 +78,7 @@ def _learn(db: sqlite3.Connection, dice: Random, idnumber: str, day: date) -> bo
 
 
 def next_export(db: sqlite3.Connection, vpd: str, now: datetime) -> Export | None:
-    """Return the export a crash left unfinished, else a new one of everything not exported; None when there is none."""
+    """Return the export that a crash left unfinished, or a new one; None if there is nothing to export."""
     row = db.execute("select sequence, name from export where done = 0").fetchone()
     if row is None:
         if db.execute("select 1 from completion where export is null").fetchone() is None:
@@ -100,14 +100,14 @@ def _begin_export(db: sqlite3.Connection, vpd: str, now: datetime) -> sqlite3.Ro
 
 
 def write_export(export: Export, folder: Path) -> Path:
-    """Write an export file under its final name, whole."""
+    """Write an export file atomically."""
     path = folder / export.name
     write_atomically(path, export.content)
     return path
 
 
 def finish_export(db: sqlite3.Connection, export: Export) -> None:
-    """Note that an export file is in its folder."""
+    """Mark an export file as written."""
     db.execute("update export set done = 1 where sequence = ?", (export.sequence,))
 
 

@@ -1,8 +1,8 @@
-"""What can be asked of the sandbox's LMS, and the rules it answers by.
+"""The operations of the simulated LMS and their rules.
 
-Certification dates follow Totara's completion import with "certify if more recent", as observed: nothing current or a
-newer date certifies, the same date changes nothing, an older date is kept as history only. A suspended account is
-processed like any other. Not modelled: certifications expiring by themselves.
+Certification dates follow the observed behaviour of Totara's completion import with "certify if more recent": a first
+or newer date certifies, the same date changes nothing, and an older date goes to history only. A suspended account is
+processed like any other. Not modelled: automatic expiry of certifications.
 """
 
 import json
@@ -72,7 +72,7 @@ class UpdateAccount(_Account):
 
 
 class Suspend(BaseOperation):
-    """Bar an account from signing in; its learning stays."""
+    """Stop an account from signing in. Its learning is kept."""
 
     operation: Literal["suspend"]
 
@@ -84,7 +84,7 @@ class Reactivate(BaseOperation):
 
 
 class RecordCompletion(BaseOperation):
-    """Record that somebody completed a certification on a day (``YYYY-MM-DD``) elsewhere."""
+    """Record a certification that was completed elsewhere on a day (``YYYY-MM-DD``)."""
 
     operation: Literal["record_completion"]
     certification: Text = ""
@@ -93,7 +93,7 @@ class RecordCompletion(BaseOperation):
 
 
 class AddEvidence(BaseOperation):
-    """Keep learning for which there is no certification; one item per (idnumber, reference)."""
+    """Record learning that has no certification; one item per (idnumber, reference)."""
 
     operation: Literal["add_evidence"]
     reference: Text = ""
@@ -103,7 +103,7 @@ class AddEvidence(BaseOperation):
 
 
 class WithdrawCompletion(BaseOperation):
-    """Take back the completion of a day; of others the newest is current again."""
+    """Remove the completion of a day. The newest remaining one becomes current."""
 
     operation: Literal["withdraw_completion"]
     certification: Text = ""
@@ -112,7 +112,7 @@ class WithdrawCompletion(BaseOperation):
 
 
 class WithdrawEvidence(BaseOperation):
-    """Take back one item of evidence."""
+    """Remove one item of evidence."""
 
     operation: Literal["withdraw_evidence"]
     reference: Text = ""
@@ -193,7 +193,7 @@ def _decide_account(
 
 
 def _put_account(db: sqlite3.Connection, wanted: _Account) -> Answer:
-    """Create or update an account. Profile fields not named keep their value; suspension is not touched."""
+    """Create or update an account. Omitted profile fields and the suspension state are unchanged."""
     require_values(wanted, *LENGTHS)
     if not _USERNAME.fullmatch(wanted.username):
         raise RejectedError("username-invalid", "username must be lower case, without spaces or other signs")

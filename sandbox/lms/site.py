@@ -1,7 +1,7 @@
-"""An invented learning management system for one trust.
+"""A simulated learning management system for one trust.
 
-Everything it knows lies in one sqlite file; every batch of operations is one transaction, so a killed process has
-applied a batch or not, never half of it. An account's idnumber is ``<vpd>-<person id>``.
+All state is in one SQLite file. Each batch of operations is one transaction, so a killed process never leaves half a
+batch applied. An account's idnumber is ``<vpd>-<person id>``.
 """
 
 import json
@@ -24,7 +24,7 @@ from shared.json_types import Json
 
 __all__ = ["CATALOGUE", "MAX_OPERATIONS", "SandboxLms"]
 
-#: Most operations one batch may hold.
+# Maximum number of operations in one batch.
 MAX_OPERATIONS: Final = 200
 
 
@@ -32,10 +32,10 @@ _SOUGHT: Final = ("username", "email", "firstname", "lastname")
 
 
 class SandboxLms:
-    """The LMS of the trust ``vpd``, with its state in the sqlite file ``state``.
+    """The LMS of the trust ``vpd``, with its state in the SQLite file ``state``.
 
-    A new state begins with the certifications of ``CATALOGUE``. Raises ConfigurationError when the file was made for
-    another trust or seed. ``clock`` counts seconds and serves the rate limit only.
+    A new state starts with the certifications of ``CATALOGUE``. Raises ConfigurationError if the file was created for
+    another trust or seed. ``clock`` returns seconds and is used only for the rate limit.
     """
 
     def __init__(self, state: Path, vpd: str, *, seed: int = 1, clock: Callable[[], float] = time.monotonic) -> None:
@@ -53,12 +53,12 @@ class SandboxLms:
             db.executemany("insert or ignore into certification values (?, ?, ?)", offered)
 
     def add_certification(self, idnumber: str, name: str, active_months: int | None = None) -> None:
-        """Add a certification that lasts some months, or for ever; one that exists is left as it is."""
+        """Add a certification, valid for some months or indefinitely. An existing one is unchanged."""
         with database.transaction(self._state) as db:
             db.execute("insert or ignore into certification values (?, ?, ?)", (idnumber, name, active_months))
 
     def apply(self, operations: Sequence[Operation]) -> list[Answer]:
-        """Apply a batch in order, each operation by itself: one that is rejected does not stop the rest."""
+        """Apply a batch in order. A rejected operation does not stop the rest."""
         with database.transaction(self._state) as db:
             return [lms_operations.apply(db, one) for one in operations]
 
@@ -72,7 +72,7 @@ class SandboxLms:
         return [_account(row) for row in self._rows("select * from account order by idnumber")]
 
     def find(self, **known: str) -> list[Json]:
-        """Return accounts that share any of these (user name, e-mail, first or last name, in whatever case)."""
+        """Return accounts that match any of username, e-mail, first name or last name, ignoring case."""
         shared = {name: value for name, value in known.items() if name in _SOUGHT and value}
         if not shared:
             return []
@@ -102,19 +102,19 @@ class SandboxLms:
         return self._of("evidence", idnumber, "reference")
 
     def live(self, day: date, share: float = 0.02) -> int:
-        """Let a share of the active accounts (0 to 1, at least one account) complete something on a day.
+        """Have a share of the active accounts (0 to 1, at least one account) complete a certification on a day.
 
-        They choose a certification that is expired, near expiry or not held. A day is lived once: asked again, the
-        LMS returns the same number of completions and makes none.
+        Each chooses a certification that is expired, near expiry or missing. Idempotent: a second call for the same day
+        returns the same count and adds nothing.
         """
         with database.transaction(self._state) as db:
             return learners.live(db, f"{self._seed}|{self._vpd}", day, share)
 
     def export_completions(self, folder: Path, now: datetime) -> Path | None:
-        """Write the learners' own completions not exported before as CSV; None when there are none.
+        """Write the learners' unexported completions as CSV; return None if there are none.
 
-        The export counts as done only after the file has its final name. After a crash in between, the next call
-        writes the same rows again, under the same name and with the same bytes.
+        The export is marked done only after the file has its final name. After a crash in between, the next call writes
+        the same bytes under the same name.
         """
         with database.transaction(self._state) as db:
             export = learners.next_export(db, self._vpd, now)
@@ -126,11 +126,11 @@ class SandboxLms:
         return path
 
     def outage(self, on: bool) -> None:
-        """Answer every request with 503 from now on, or serve again."""
+        """Turn on or off an outage, during which every request gets 503."""
         self._out = on
 
     def limit_per_minute(self, requests: int | None) -> None:
-        """Answer 429 to more than this many requests within 60 seconds; None lifts the limit."""
+        """Respond with 429 to more than this many requests within 60 seconds; None removes the limit."""
         with self._lock:
             self._limit = requests
             self._admitted.clear()
@@ -141,7 +141,7 @@ class SandboxLms:
         return self._out
 
     def admit(self) -> bool:
-        """Count one request; tell whether the rate limit lets it through."""
+        """Count one request and return whether the rate limit allows it."""
         with self._lock:
             if self._limit is None:
                 return True

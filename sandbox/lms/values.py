@@ -1,4 +1,4 @@
-"""What the operations of the sandbox's LMS have in common: their shape, their answers, what they demand of values."""
+"""The base model, result type and value checks that the simulated LMS's operations share."""
 
 import re
 import sqlite3
@@ -15,19 +15,19 @@ def _blank_for_null(value: object) -> object:
     return "" if value is None else value
 
 
-#: A text that may be missing or null; the rules then answer ``value-missing`` instead of refusing the whole request.
+# Text that may be missing or null. The operation is then rejected with ``value-missing``, not the whole request.
 Text = Annotated[str, BeforeValidator(_blank_for_null)]
 
 
 class BaseOperation(BaseModel):
-    """Members other than those named are refused: a sender that invents one should see it."""
+    """Base of all operations. Unknown keys are refused, so that a sender notices its mistake."""
 
     model_config = ConfigDict(extra="forbid", frozen=True)
     idnumber: Text = ""
 
 
 class Answer(BaseModel):
-    """What became of one operation. ``reason`` names members and codes, never a person."""
+    """The result of one operation. ``reason`` contains field names and codes, never personal data."""
 
     model_config = ConfigDict(frozen=True)
     status: Literal["applied", "rejected"]
@@ -36,7 +36,7 @@ class Answer(BaseModel):
 
 
 class RejectedError(Exception):
-    """An operation is rejected; ``answer`` says why."""
+    """An operation was rejected; ``result`` has the reason."""
 
     def __init__(self, code: str, reason: str) -> None:
         super().__init__(code)
@@ -44,12 +44,12 @@ class RejectedError(Exception):
 
 
 def applied(code: str, reason: str = "") -> Answer:
-    """Return the answer to an operation that is done, or had been done before."""
+    """Return the result of an operation that was applied, now or earlier."""
     return Answer(status="applied", code=code, reason=reason)
 
 
 def require_values(operation: BaseOperation, *names: str) -> None:
-    """Raise RejectedError when one of these members is blank or too long."""
+    """Raise RejectedError if one of these fields is blank or too long."""
     for name in names:
         value = getattr(operation, name)
         if not value.strip():
@@ -68,7 +68,7 @@ def require_account(db: sqlite3.Connection, operation: BaseOperation) -> sqlite3
 
 
 def require_day(name: str, value: str) -> str:
-    """Return a date as it was given. Raises RejectedError when it is none."""
+    """Return an ISO date unchanged. Raises RejectedError if it is invalid."""
     try:
         return date.fromisoformat(value).isoformat() if _ISO_DAY.fullmatch(value) else _no_day(name)
     except ValueError:

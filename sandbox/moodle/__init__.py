@@ -1,1 +1,1 @@
-"""An invented Moodle 4.3 site, with the traps of the real one."""
+"""A simulated Moodle 4.3 site, including the pitfalls of the real one."""

@@ -1,4 +1,4 @@
-"""Who calls the sandbox's Moodle, and what that account may do and see."""
+"""Authentication and capabilities of the simulated Moodle's web service."""
 
 import sqlite3
 from dataclasses import dataclass
@@ -47,7 +47,7 @@ FUNCTIONS: Final = (
     "core_reportbuilder_set_filters",
     "core_reportbuilder_filters_reset",
 )
-"""The functions there are; those of the service are a part of them."""
+"""All core functions. A service enables a subset of them."""
 
 PLUGIN: Final = "local_esrbridge_ask"
 """The function of ESR Bridge's plugin, on sites that have it."""
@@ -62,7 +62,7 @@ class Caller:
     admin: bool
     capabilities: frozenset[str]
     now: int = 0
-    """The moment of the call, in epoch seconds."""
+    """The time of the call, in epoch seconds."""
 
     def may(self, capability: str) -> bool:
         """Whether the account has the capability; an administrator has all."""
@@ -70,12 +70,12 @@ class Caller:
 
 
 def zone_of(timezone: str, site: str) -> ZoneInfo:
-    """Return the zone an account lives in; ``99`` is the site's."""
+    """Return an account's time zone; ``99`` means the site's."""
     return ZoneInfo(site if timezone == "99" else timezone)
 
 
 def authenticate(db: sqlite3.Connection, token: str, site_zone: str) -> Caller:
-    """Return who calls. Raises MoodleError as the site does: for a locked account before anything else is looked at."""
+    """Return the token's account. Raises MoodleError as Moodle does: a locked account is reported first."""
     row = db.execute(
         'select state, "user".* from token join "user" on id = token.user where token = ?', (token,)
     ).fetchone()
@@ -106,7 +106,7 @@ def _bar(row: sqlite3.Row) -> MoodleError | None:
 
 
 def require_function(db: sqlite3.Connection, function: str | None) -> str:
-    """Return the function asked for. Raises MoodleError when none is named, none is so named, or it is not offered."""
+    """Return the requested function's name. Raises MoodleError if it is missing, unknown or not enabled."""
     if not function:
         raise invalid_parameter()
     if function not in (*FUNCTIONS, PLUGIN):

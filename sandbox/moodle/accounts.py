@@ -1,4 +1,4 @@
-"""Creating and changing accounts as Moodle does: creation all or nothing, changes account by account."""
+"""Creates and updates accounts as Moodle does: creation is all or nothing, updates are per account."""
 
 import json
 import re
@@ -44,9 +44,9 @@ _POLICY = re.compile(r"(?=.*[0-9])(?=.*[a-z])(?=.*[A-Z])(?=.*[^A-Za-z0-9]).{8,}"
 
 
 def create(db: sqlite3.Connection, caller: Caller, users: list[Json], *, raced: bool) -> list[Json]:
-    """Create accounts; whatever is wrong with one undoes all. Idnumbers are not compared. Raises MoodleError.
+    """Create accounts; an error in one rolls back all. Idnumbers may repeat. Raises MoodleError.
 
-    ``raced``: the checks for the same username and address see nothing, as when another call creates at the same time.
+    ``raced`` skips the checks for a duplicate username and e-mail address, as when a concurrent call wins.
     """
     if not caller.may(access.CREATE):
         raise no_permission("Create users")
@@ -91,7 +91,7 @@ def _require_sound(given: Json) -> None:
 
 
 def is_email(text: str) -> bool:
-    """Whether Moodle takes it for an e-mail address, whatever its length."""
+    """Whether Moodle accepts the text as an e-mail address, ignoring its total length."""
     return _EMAIL.fullmatch(text) is not None and len(text.partition("@")[0]) <= 64
 
 
@@ -131,9 +131,9 @@ def _finish(db: sqlite3.Connection, caller: Caller, user: int, given: Json) -> N
 
 
 def update(db: sqlite3.Connection, caller: Caller, users: list[Json]) -> Json | MoodleError:
-    """Change accounts, each by itself. Raises MoodleError before any work without the right.
+    """Update each account separately. Raises MoodleError before any change if the capability is missing.
 
-    A password against the policy loses the answer for all, but what was done to the others stands: then the error is
+    A password that breaks the policy invalidates the whole response, but the other updates are kept. The error is then
     returned instead of raised.
     """
     if not caller.may(access.UPDATE):
@@ -152,7 +152,7 @@ def update(db: sqlite3.Connection, caller: Caller, users: list[Json]) -> Json | 
 
 
 def _update(db: sqlite3.Connection, caller: Caller, given: Json) -> str:
-    """Change one account, or return the code of a warning: whatever can fail does so before anything is written."""
+    """Update one account, or return a warning code. All checks run before anything is written."""
     row = db.execute('select * from "user" where id = ?', (given["id"],)).fetchone()
     refused = _protection(caller, row) or _email_fault(db, row, given.get("email"))
     if refused:

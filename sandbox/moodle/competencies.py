@@ -1,4 +1,4 @@
-"""Competency frameworks of the sandbox's Moodle, as an administrator sets them up, and the ratings they hold."""
+"""Competency frameworks and ratings of the simulated Moodle."""
 
 import json
 import sqlite3
@@ -26,7 +26,7 @@ create table if not exists evidence (
 
 
 class Competencies:
-    """What an administrator does with competencies, and what can be seen of ratings."""
+    """Administrator actions on competencies, and read access to ratings."""
 
     def __init__(self, state: Path) -> None:
         self._state = state
@@ -37,7 +37,7 @@ class Competencies:
         values: Sequence[str] = ("Not yet", "Competent"),
         proficient: Sequence[int] = (2,),
     ) -> int:
-        """Add a framework with a scale of its own; ``proficient`` are the places of its values, from 1."""
+        """Add a framework with its own scale; ``proficient`` lists the proficient values by position, from 1."""
         with database.transaction(self._state) as db:
             scale, config = _add_scale(db, values, proficient)
             made = db.execute(

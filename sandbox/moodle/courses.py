@@ -1,8 +1,8 @@
-"""Courses of the sandbox's Moodle and how they are completed: at once, or by cron, late and with an older time.
+"""Courses of the simulated Moodle and their completion, immediately or later by cron.
 
-With activities only, a course is complete in the moment of the last one. What was done before enrolment, and a date
-that has to have passed, is noted by one run of cron and completes the course in the next; the time of completion is
-then that of the latest criterion, however long ago that was.
+A course with only activities completes when the last one does. An activity done before enrolment, or a date criterion,
+is recorded by one cron run and completes the course in the next. The completion time is then that of the latest
+criterion, however long ago that was.
 """
 
 import json
@@ -37,11 +37,11 @@ create table if not exists completion (
 """
 
 NOBODY: Final = 0
-"""The user of an enrolment method that has nobody yet."""
+"""The user id of an enrolment method without participants."""
 
 
 class Courses:
-    """What administrators, learners and cron do. Times are epoch seconds; ``clock`` tells the present."""
+    """Administrator, learner and cron actions on courses. Times are epoch seconds, from ``clock``."""
 
     def __init__(self, state: Path, clock: Callable[[], float]) -> None:
         self._state = state
@@ -61,17 +61,17 @@ class Courses:
             return int(made.lastrowid or 0)
 
     def enrol(self, course: int, user: int = NOBODY, method: str = "manual") -> None:
-        """Enrol somebody; without a user the method is there and has nobody."""
+        """Enrol a user. Without one, only the enrolment method is added."""
         with database.transaction(self._state) as db:
             db.execute("insert or ignore into enrolment values (?, ?, ?)", (course, user, method))
 
     def leave(self, course: int, user: int) -> None:
-        """Take all enrolments of somebody away; what was completed stays, unseen."""
+        """Remove all of a user's enrolments. Completions are kept but hidden."""
         with database.transaction(self._state) as db:
             db.execute("delete from enrolment where course = ? and user = ?", (course, user))
 
     def do(self, course: int, user: int, activity: int = 1) -> None:
-        """Complete an activity now. Of those who are enrolled it counts at once."""
+        """Complete an activity now. It counts immediately for an enrolled user."""
         name = f"activity {activity}"
         with database.transaction(self._state) as db:
             row = (course, user, name, int(self._clock()))
@@ -82,13 +82,13 @@ class Courses:
                 _complete(db, course, user)
 
     def reset(self, course: int, user: int) -> None:
-        """Forget what somebody did in a course, as before a repetition."""
+        """Delete a user's progress in a course, as before a retake."""
         with database.transaction(self._state) as db:
             for table in ("activity", "criterion", "completion"):
                 db.execute(f"delete from {table} where course = ? and user = ?", (course, user))  # noqa: S608
 
     def cron(self) -> None:
-        """Complete courses whose criteria were noted before, then note criteria that have come true meanwhile."""
+        """Complete courses whose criteria were recorded earlier, then record newly met criteria."""
         with database.transaction(self._state) as db:
             pairs = db.execute("select distinct course, user from enrolment where user <> ?", (NOBODY,)).fetchall()
             for pair in pairs:
@@ -125,7 +125,7 @@ def _complete(db: sqlite3.Connection, course: int, user: int) -> None:
 
 
 def _status(db: sqlite3.Connection, caller: Caller, asked: Json) -> Json:
-    """Tell each criterion's time. A course has none of its own here."""
+    """Return each criterion's time. The response has no completion time for the course itself."""
     course, user = asked["courseid"], asked["userid"]
     row = db.execute("select * from course where id = ?", (course,)).fetchone()
     if row is None:
@@ -179,4 +179,4 @@ FUNCTIONS: Final[dict[str, tuple[Node, Work]]] = {
     "core_completion_get_course_completion_status": (Struct({"courseid": _WHOLE, "userid": _WHOLE}), _status),
     "core_course_get_courses_by_field": (Struct({"field": Value("alpha"), "value": Value("raw")}), _courses),
 }
-"""Parameters and work of each function."""
+"""The parameter schema and handler of each function."""

@@ -1,10 +1,10 @@
-"""The errors a Moodle site answers with: HTTP 200, three words, and with debugging off no reason at all."""
+"""Moodle's web service errors: HTTP 200 with three fields and, with debugging off, no cause."""
 
 from typing import Final
 
 
 class MoodleError(Exception):
-    """An error as the web service shows it: a PHP class, a code (which may hold HTML) and a text."""
+    """A web service error: a PHP class, a code (which may contain HTML) and a message."""
 
     def __init__(self, exception: str, errorcode: str, message: str) -> None:
         super().__init__(errorcode)
@@ -14,12 +14,12 @@ class MoodleError(Exception):
 
     @property
     def body(self) -> dict[str, str]:
-        """The JSON form; there is no ``debuginfo``, as on every site that real people use."""
+        """The JSON form. As on production sites, there is no ``debuginfo``."""
         return {"exception": self.exception, "errorcode": self.errorcode, "message": self.message}
 
     @property
     def xml(self) -> str:
-        """The form of those who did not ask for JSON."""
+        """The XML form, for callers that did not request JSON."""
         return (
             '<?xml version="1.0" encoding="UTF-8" ?>\n'
             f'<EXCEPTION class="{self.exception}">\n<ERRORCODE>{self.errorcode}</ERRORCODE>\n'
@@ -34,27 +34,27 @@ _POLICY: Final = (
 
 
 def invalid_parameter() -> MoodleError:
-    """A parameter or a rule of creation: the same words for a dozen causes."""
+    """An invalid parameter or a broken creation rule: one message for a dozen causes."""
     return MoodleError("invalid_parameter_exception", "invalidparameter", "Invalid parameter value detected")
 
 
 def write_failed() -> MoodleError:
-    """The database refused: too long, not unique, a lost race."""
+    """A database write failed: too long, not unique, or a lost race."""
     return MoodleError("dml_write_exception", "dmlwriteexception", "Error writing to database")
 
 
 def invalid_response() -> MoodleError:
-    """What was done cannot be told; it was done all the same."""
+    """The response could not be built, although the work was done."""
     return MoodleError("invalid_response_exception", "invalidresponse", "Invalid response value detected")
 
 
 def invalid_token() -> MoodleError:
-    """No such token, or none arrived."""
+    """The token is unknown or missing."""
     return MoodleError("moodle_exception", "invalidtoken", "Invalid token - token not found")
 
 
 def access_refused() -> MoodleError:
-    """A token out of date, a right to REST or a function of the service that is missing: all the same words."""
+    """An expired token, no REST capability or a disabled function: one message for all three."""
     return MoodleError("webservice_access_exception", "accessexception", "Access control exception")
 
 
@@ -71,7 +71,7 @@ def no_record(table: str = "external_functions") -> MoodleError:
 
 
 def invalid_persistent(why: str) -> MoodleError:
-    """A rule of competencies: the same code for all of them."""
+    """A competency rule was broken: one code for all of them."""
     return MoodleError("core\\invalid_persistent_exception", "invalidpersistenterror", f"Error: {why}")
 
 
@@ -81,7 +81,7 @@ def refused(code: str) -> MoodleError:
 
 
 def report_refused() -> MoodleError:
-    """The report is not there for this account: it is in none of its audiences, or may see no reports."""
+    """The account is in none of the report's audiences, or may not view reports."""
     text = "You cannot view this report"
     return MoodleError("core_reportbuilder\\report_access_exception", "errorreportview", text)
 
@@ -93,7 +93,7 @@ def no_course_access() -> MoodleError:
 
 
 def coding_error() -> MoodleError:
-    """A field that cannot be looked up by."""
+    """The field cannot be used for lookups."""
     return MoodleError("coding_exception", "codingerror", "Coding error detected, it must be fixed by a programmer")
 
 
@@ -103,7 +103,7 @@ def key_already_set() -> MoodleError:
 
 
 def barred(code: str) -> MoodleError:
-    """The service account itself may not come in."""
+    """The service account is not allowed to sign in."""
     return MoodleError("moodle_exception", code, f"error/{code}")
 
 
@@ -113,10 +113,10 @@ def maintenance() -> MoodleError:
 
 
 def database_away() -> MoodleError:
-    """The database does not let the site in."""
+    """The site cannot connect to its database."""
     return MoodleError("dml_connection_exception", "dbconnectionfailed", "<p>Error: Database connection failed</p>")
 
 
 def password_policy() -> MoodleError:
-    """A password too weak: HTML stands in the code."""
+    """The password is too weak. The error code contains HTML."""
     return MoodleError("moodle_exception", _POLICY, f"error/{_POLICY}")

@@ -1,4 +1,4 @@
-"""Custom profile fields of the sandbox's Moodle: nothing wrong with a value is ever said, and much of it is lost."""
+"""Custom profile fields of the simulated Moodle. Invalid values are silently changed or dropped."""
 
 import json
 import re
@@ -10,9 +10,9 @@ from shared.json_types import Json
 
 
 def store(db: sqlite3.Connection, user: int, given: list[dict[str, str]], zone: ZoneInfo) -> None:
-    """Keep the values of one account. An unknown field is ignored, a menu's unknown value erases the one held.
+    """Store one account's values. An unknown field is ignored; an unknown menu value erases the current one.
 
-    ``zone`` is that of whoever calls: days are midnights there, whoever they are about.
+    ``zone`` is the caller's: dates are stored as midnight in that zone, whatever the account's own zone is.
     """
     for one in given:
         field = db.execute("select * from field where shortname = ?", (one["type"],)).fetchone()
@@ -64,7 +64,7 @@ def _stored(field: sqlite3.Row, value: str, zone: ZoneInfo) -> str:
 
 
 def _moment(value: str, years: tuple[int, int], zone: ZoneInfo) -> int:
-    """Return epoch seconds of a day as PHP makes it of what was sent: no value is refused."""
+    """Convert a date to epoch seconds as PHP does, which accepts any value."""
     if not value or value == "0":
         return 0
     if re.fullmatch(r"-?[0-9]+", value):

@@ -12,9 +12,9 @@ _TRANSPORT: Final = ("wstoken", "wsfunction", "moodlewsrestformat")
 
 
 def serve(db: sqlite3.Connection, caller: Caller, form: Tree, *, raced: bool = False) -> Any:  # noqa: ANN401
-    """Do what a form asks for. Raises MoodleError: for its parameters first, then for rights, then for rules.
+    """Run the function that a form names. Raises MoodleError for parameters, then capabilities, then rules.
 
-    ``raced``: the checks of a creation came too early to see what another call has created meanwhile.
+    ``raced`` makes a creation's uniqueness checks miss what a concurrent call has created.
     """
     function = require_function(db, form.get("wsfunction"))
     given = {name: value for name, value in form.items() if name not in _TRANSPORT}

@@ -1,7 +1,7 @@
-"""The HTTP face of the sandbox's Moodle: ``/webservice/rest/server.php``.
+"""The HTTP endpoint of the simulated Moodle: ``/webservice/rest/server.php``.
 
-Nearly every error is HTTP 200. A request that does not ask for JSON is answered in XML; one that is too big to be read
-has no token any more.
+Nearly every error has HTTP status 200. A request that does not ask for JSON gets XML. A request that is too large loses
+its body, and so its token.
 """
 
 import asyncio
@@ -20,7 +20,7 @@ from sandbox.moodle.errors import MoodleError, invalid_response
 from sandbox.moodle.site import SandboxMoodle
 
 MAX_BODY: Final = 64 * 1024 * 1024
-"""Bytes of a body (``post_max_size``); a longer one is dropped whole."""
+"""PHP's ``post_max_size``. A longer body is dropped entirely."""
 
 _WRITES: Final = (
     "core_user_create_users",
@@ -44,7 +44,7 @@ def create_app(moodle: SandboxMoodle) -> FastAPI:
 
 
 def _closed(moodle: SandboxMoodle) -> Response | None:
-    """Return the answer of a site that is shut as a whole, whoever asks."""
+    """Return the response for a site-wide outage, if there is one."""
     match moodle.faults.state:
         case "maintenance-page":
             page = _PAGE.format("This site is undergoing maintenance")
@@ -58,7 +58,7 @@ def _closed(moodle: SandboxMoodle) -> Response | None:
 
 
 async def _pairs(moodle: SandboxMoodle, request: Request) -> params.Pairs:
-    """Return the variables of query and form; the body of another kind, or of PUT, is not looked at."""
+    """Return the query and form variables. Other kinds of body, and that of a PUT, are ignored."""
     pairs = params.read_form(request.url.query.encode(), moodle.variables)
     body = await request.body()
     is_form = request.method == "POST" and request.headers.get("content-type", "").startswith(_FORM)
@@ -71,7 +71,7 @@ async def _answer(moodle: SandboxMoodle, pairs: params.Pairs) -> Response:
     moodle.calls.append((function, len(pairs)))
     writes = function in _WRITES or (function == PLUGIN and form.get("operation") == "rate")
     if writes and moodle.faults.late_commit:
-        # Nobody's going away stops it: the call is done when its time has come.
+        # The call completes after the delay even if the client has disconnected.
         await asyncio.sleep(moodle.faults.late_commit)
     as_json = form.get("moodlewsrestformat") == "json"
     try:
@@ -107,7 +107,7 @@ def _json(result: Any) -> Response:  # noqa: ANN401 - whatever a function return
 
 
 def _xml(result: Any) -> Response:  # noqa: ANN401 - whatever a function returns
-    """A success in XML: only that it is no JSON matters here."""
+    """Return a success as XML. All that matters here is that it is not JSON."""
     text = json.dumps(result).replace("&", "&amp;").replace("<", "&lt;")
     head = '<?xml version="1.0" encoding="UTF-8" ?>'
     return Response(f"{head}\n<RESPONSE>{text}</RESPONSE>\n", media_type="application/xml")

@@ -1,4 +1,4 @@
-"""Looking accounts up as Moodle does: without a right to see, there is nobody."""
+"""Account lookups as in Moodle, where accounts that the caller may not see are simply absent."""
 
 import re
 import sqlite3
@@ -38,8 +38,8 @@ def by_field(db: sqlite3.Connection, caller: Caller, field: str, values: list[st
 def search(db: sqlite3.Connection, caller: Caller, criteria: list[Json]) -> Json:
     """Return the accounts that meet all criteria. Raises MoodleError.
 
-    Names and addresses are patterns in which ``%`` and ``_`` stand for anything; a key that is not known is passed over
-    with a warning, so that alone it finds everybody.
+    Names and e-mail addresses are LIKE patterns. An unknown key is ignored with a warning, so on its own it matches
+    everyone.
     """
     keys = [one["key"] for one in criteria]
     if not keys:
@@ -76,7 +76,7 @@ def _test(key: str, value: str) -> Callable[[sqlite3.Row], bool]:
 
 
 def like(pattern: str) -> re.Pattern[str]:
-    """Return SQL's LIKE without regard to case: ``%`` any text, ``_`` any sign, a backslash takes the next as it is."""
+    """Compile a case-insensitive SQL LIKE pattern with ``%``, ``_`` and backslash escapes."""
     signs = {"%": ".*", "_": "."}
     parts = re.findall(r"\\.|.", pattern, re.DOTALL)
     text = "".join(re.escape(part[1:]) if len(part) > 1 else signs.get(part, re.escape(part)) for part in parts)
@@ -84,7 +84,7 @@ def like(pattern: str) -> re.Pattern[str]:
 
 
 def view(db: sqlite3.Connection, caller: Caller, row: sqlite3.Row) -> Json:
-    """Return what the caller sees of an account: of its own, everything."""
+    """Return the fields of an account that the caller may see; all of them for the caller's own."""
     own = row["id"] == caller.id
     everything = own or caller.may(ALL_DETAILS)
     seen: Json = {
@@ -110,7 +110,7 @@ def view(db: sqlite3.Connection, caller: Caller, row: sqlite3.Row) -> Json:
 
 
 def site_info(db: sqlite3.Connection, caller: Caller) -> Json:
-    """Return what the site says of itself: the functions of the service, but nothing about capabilities."""
+    """Return the site's description, which lists the service's functions but no capabilities."""
     row = db.execute('select * from "user" where id = ?', (caller.id,)).fetchone()
     functions = [{"name": one["function"], "version": "2023100900"} for one in db.execute("select * from service")]
     return {

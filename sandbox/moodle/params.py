@@ -1,6 +1,6 @@
-"""How the web service reads a form: brackets, silent truncation, and types checked before any work.
+"""Parses a web service form as Moodle does: bracket notation, silent truncation and up-front type checks.
 
-The whole call is refused when one value would be changed by cleaning, when a key is unknown, or when one is missing.
+The whole call is refused if cleaning would change a value, or if a key is unknown or missing.
 """
 
 import re
@@ -23,7 +23,7 @@ _KEY = re.compile(r"([^\[\]]+)((?:\[[^\[\]]*\])*)")
 
 
 def read_form(body: bytes, limit: int) -> Pairs:
-    """Return the variables of a form; what is beyond the limit is dropped without a word."""
+    """Return a form's variables, silently dropping those beyond the limit."""
     pairs = parse_qsl(body.decode("ascii", "replace"), keep_blank_values=True, errors="surrogateescape")
     return pairs[:limit]
 
@@ -74,7 +74,7 @@ Node = Value | Struct | Many
 
 
 def checked(node: Node, given: object) -> Any:  # noqa: ANN401 - a tree of strings, numbers, maps and lists
-    """Return what was given in its types. Raises MoodleError (invalidparameter) for anything that does not fit."""
+    """Return the input converted to its types. Raises MoodleError (invalidparameter) if it does not fit."""
     match node:
         case Value():
             if not isinstance(given, str):

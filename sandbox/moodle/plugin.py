@@ -1,4 +1,4 @@
-"""ESR Bridge's plugin as it answers in the sandbox's Moodle: many ratings at once. A site has it when it offers it."""
+"""Simulates ESR Bridge's Moodle plugin, which reads and writes ratings in bulk, if the service enables it."""
 
 import json
 import sqlite3
@@ -79,4 +79,4 @@ _OPERATIONS: Final[dict[str, Callable[[sqlite3.Connection, Caller, Json], Sequen
 _TEXT: Final = Value("raw", required=True)
 
 FUNCTIONS: Final[dict[str, tuple[Node, Work]]] = {access.PLUGIN: (Struct({"operation": _TEXT, "input": _TEXT}), _ask)}
-"""Parameters and work of its function."""
+"""The parameter schema and handler of its function."""

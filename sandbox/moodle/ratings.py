@@ -1,4 +1,4 @@
-"""The sandbox's Moodle on competencies: each rating leaves a piece of evidence, whatever was there before."""
+"""Competency functions of the simulated Moodle. Every rating adds an evidence record, even a repeated one."""
 
 import json
 import sqlite3
@@ -48,7 +48,7 @@ def _framework(db: sqlite3.Connection, caller: Caller, asked: Json) -> Json:
 
 
 def _list(db: sqlite3.Connection, caller: Caller, asked: Json) -> list[Json]:
-    """Names of competencies are no secret: whoever gets in sees them. Filters are exact."""
+    """List competencies, which any authenticated caller may do. Filters are exact."""
     del caller
     filters = asked.get("filters", [])
     if not filters or any(one["column"] not in _COLUMNS for one in filters):
@@ -79,7 +79,7 @@ def _scale_values(db: sqlite3.Connection, caller: Caller, asked: Json) -> list[J
 
 
 def _grade(db: sqlite3.Connection, caller: Caller, asked: Json) -> Json:
-    """Rate somebody: the same call again leaves another piece of evidence, and deleted accounts are rated too."""
+    """Rate a user. A repeated call adds more evidence, and deleted accounts can be rated too."""
     if not caller.may(access.GRADE):
         raise no_permission("Set competency rating")
     row = _known(db, asked)
@@ -106,7 +106,7 @@ def _known(db: sqlite3.Connection, asked: Json) -> sqlite3.Row:
 
 
 def _rating(db: sqlite3.Connection, caller: Caller, asked: Json) -> sqlite3.Row:
-    """Return the row of an account and a competency; even looking makes one."""
+    """Return a user's rating row for a competency. Even a read creates it."""
     pair = (asked["userid"], asked["competencyid"])
     db.execute("insert or ignore into rating (user, competency, modified) values (?, ?, ?)", (*pair, caller.now))
     found: sqlite3.Row = db.execute("select * from rating where user = ? and competency = ?", pair).fetchone()
@@ -126,7 +126,7 @@ def _evidence(row: sqlite3.Row, values: Sequence[str], caller: Caller) -> Json:
 
 
 def told(second: int, caller: Caller) -> str:
-    """Return a moment as Moodle prints it: to the minute, in the time zone of whoever asks."""
+    """Format a time as Moodle does: to the minute, in the caller's time zone."""
     moment = datetime.fromtimestamp(second, UTC).astimezone(caller.zone)
     return f"{moment:%A}, {moment.day} {moment:%B %Y}, {moment.hour % 12 or 12}:{moment:%M %p}"
 
@@ -191,4 +191,4 @@ FUNCTIONS: Final[dict[str, tuple[Node, Work]]] = {
     "tool_lp_data_for_user_competency_summary": (Struct(_PAIR), _summary),
     "core_competency_delete_evidence": (Struct({"id": _WHOLE}), _delete),
 }
-"""Parameters and work of each function."""
+"""The parameter schema and handler of each function."""

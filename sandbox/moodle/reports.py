@@ -1,8 +1,8 @@
-"""Custom reports of the sandbox's Moodle on people in courses: what they tell, and what they hide.
+"""Custom course participant reports of the simulated Moodle, with the limits of the real ones.
 
-There is no epoch and no id in a row: times are texts to the minute, in the time zone of whoever asks. Somebody who is
-enrolled in two ways is told twice, somebody who is enrolled no longer is not told at all, rows of the same second
-change places, and a filter that the report does not have is taken with ``true`` and filters nothing.
+Rows have no epoch time and no id: times are text, to the minute, in the caller's time zone. A user with two enrolments
+appears twice, and an unenrolled user not at all. Rows of the same second have no stable order. Setting a filter that
+the report does not have returns ``true`` and filters nothing.
 """
 
 import json
@@ -45,7 +45,7 @@ where e.user = 0 or not u.deleted
 
 
 class Reports:
-    """What an administrator does with reports."""
+    """Administrator actions on reports."""
 
     def __init__(self, state: Path) -> None:
         self._state = state
@@ -117,7 +117,7 @@ def _shown(row: sqlite3.Row, name: str, caller: Caller) -> str:
 
 
 def _passes(db: sqlite3.Connection, caller: Caller, report: sqlite3.Row, row: sqlite3.Row) -> bool:
-    """Whether a row meets what was set by this caller. Both ends count, 0 is open; an unknown filter is no filter."""
+    """Whether a row matches this caller's filter. Bounds are inclusive, 0 is open, and unknown filters are ignored."""
     kept = db.execute(
         "select said from report_filter where report = ? and user = ?", (report["id"], caller.id)
     ).fetchone()
@@ -163,4 +163,4 @@ FUNCTIONS: Final[dict[str, tuple[Node, Work]]] = {
         _reset,
     ),
 }
-"""Parameters and work of each function."""
+"""The parameter schema and handler of each function."""

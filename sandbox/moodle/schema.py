@@ -1,4 +1,4 @@
-"""The tables of the sandbox's Moodle, and what stands in a new site."""
+"""The tables and initial data of the simulated Moodle."""
 
 import sqlite3
 from typing import Final
@@ -38,7 +38,7 @@ SCHEMA: Final = _ACCOUNTS + COMPETENCIES + COURSES + REPORTS
 
 
 def furnish(db: sqlite3.Connection) -> None:
-    """Put a guest, an administrator and the service account into a new site; another one is left as it is."""
+    """Add a guest, an administrator and the service account to a new site. An existing site is unchanged."""
     if db.execute('select 1 from "user"').fetchone():
         return
     for name, admin in (("guest", 0), ("admin", 1), ("svc.bridge", 0)):

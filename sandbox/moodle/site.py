@@ -1,8 +1,7 @@
-"""An invented Moodle 4.3 site with its REST web service: the accounts of one trust, and the traps of the real one.
+"""A simulated Moodle 4.3 site with its REST web service, including the pitfalls of the real one.
 
-Everything it knows lies in one sqlite file, and each call is one transaction. The switches of ``faults`` are kept in
-memory only. What is here was seen on a real site with debugging off. Competencies, courses and reports are set up
-through ``competencies``, ``courses`` and ``reports``.
+All state is in one SQLite file, and each call is one transaction; ``faults`` is in memory only. The behaviour was
+observed on a real site with debugging off. Set up content through ``competencies``, ``courses`` and ``reports``.
 """
 
 import json
@@ -33,29 +32,32 @@ State = Literal["", "sitemaintenance", "maintenance-page", "services-off", "dbco
 
 @dataclass
 class Faults:
-    """Switches. The counted ones go down by one with each writing call they spoil."""
+    """Fault injection switches. Each counter decreases by one with every write call that it affects."""
 
     state: State = ""
-    """The whole site: the maintenance page by HTTP 200 or 503, services off (403), its database away, or 429."""
+    """A site-wide outage: maintenance with HTTP 200 or 503, services off (403), no database, or 429."""
     lose_replies: int = 0
-    """Replies of writing calls that break off after the call is done."""
+    """Write calls whose response is cut off after the call has completed."""
     proxy_pages: int = 0
-    """Replies of writing calls in whose place comes the page of a proxy that would not wait (504)."""
+    """Write calls whose response is replaced by a proxy's timeout page (504)."""
     invalid_responses: int = 0
-    """Answers of writing calls that do not pass the site's own check after the call is done."""
+    """Write calls whose response fails the site's own validation after the call has completed."""
     conflicts: int = 0
-    """Ratings that the database refuses, as it does one of several that rate somebody for the first time at once."""
+    """Ratings that the database refuses, as happens when several first ratings of one user race."""
     late_commit: float = 0.0
-    """Seconds each writing call takes before it is done, whether or not anybody still waits for it."""
+    """Seconds that each write call takes to complete, whether or not the client is still waiting."""
     rivals: list[dict[str, str]] = field(default_factory=list)
-    """Each spoils one creation: another call creates this account after the checks of ours and before its insert.
-    What is not named is as in ours, so the same username loses us the race, and another one makes a second person."""
+    """Accounts that a concurrent call creates between our checks and our insert, one per creation.
+
+    Omitted fields equal ours, so the same username makes us lose the race, and a different one creates a duplicate
+    person.
+    """
 
 
 class SandboxMoodle:
-    """A site in the sqlite file ``state``, in the time zone ``zone``, that reads ``variables`` of a form.
+    """A site stored in the SQLite file ``state``, in the time zone ``zone``, that reads up to ``variables`` per form.
 
-    ``clock`` tells its time. A new site has a guest, an administrator and the service account whose token is ``TOKEN``.
+    A new site has a guest, an administrator and the service account whose token is ``TOKEN``.
     """
 
     def __init__(
@@ -76,7 +78,7 @@ class SandboxMoodle:
             schema.furnish(db)
 
     def call(self, token: str, given: Tree) -> Any:  # noqa: ANN401 - whatever a function returns
-        """Do one call of the form ``given`` (``wsfunction`` and its parameters). Raises MoodleError."""
+        """Run the call in ``form`` (``wsfunction`` and its parameters). Raises MoodleError."""
         if self.faults.state == "dbconnectionfailed":
             raise database_away()
         if self.faults.conflicts and given.get("wsfunction") == GRADE:
@@ -93,7 +95,7 @@ class SandboxMoodle:
         return result
 
     def _rival(self, given: Tree) -> bool:
-        """Let another call create an account while ours stands between its checks and its insert."""
+        """Create an account as a concurrent call would, between our checks and our insert."""
         if given.get("wsfunction") != "core_user_create_users" or not self.faults.rivals:
             return False
         rival = self.faults.rivals.pop()
@@ -101,7 +103,7 @@ class SandboxMoodle:
         self.add_account(**({name: ours[name] for name in moodle_accounts.LENGTHS if name in ours} | rival))
         return True
 
-    # What an administrator does
+    # Administrator actions
 
     def add_account(self, **values: str | int) -> int:
         """Create an account as an administrator would, and return its id."""
@@ -164,7 +166,7 @@ class SandboxMoodle:
         with database.transaction(self._state) as db:
             db.execute("insert or ignore into session values (?)", (user,))
 
-    # What can be seen of it from outside
+    # Inspection, for tests
 
     def signed_in(self, user: int) -> bool:
         """Whether the account has an open web session."""

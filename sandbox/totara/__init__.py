@@ -1,1 +1,1 @@
-"""An invented Totara 17.3 site, with the traps of the real one."""
+"""A simulated Totara 17.3 site, including the pitfalls of the real one."""

@@ -1,4 +1,4 @@
-"""What a sandbox Totara site holds, and what its administrator does there by hand."""
+"""The data of a simulated Totara site, and its administrator's manual actions."""
 
 import csv
 import io
@@ -15,14 +15,14 @@ from sandbox.totara.state import FieldType, TotaraSettings
 from shared.files import put_file
 from shared.json_types import Json
 
-#: Accounts the site has by itself.
+# The site's built-in accounts.
 OWN: Final = ("guest", "admin", "apiservice")
 
 _LEVELS: Final = {"info": "Info", "warn": "Warning", "error": "Error"}
 
 
 class TotaraSite:
-    """One site, with its state in the sqlite file ``path``. ``clock`` tells seconds since 1970."""
+    """One site, stored in the SQLite file ``path``. ``clock`` returns epoch seconds."""
 
     def __init__(
         self, path: Path, settings: TotaraSettings | None = None, *, clock: Callable[[], float] = time.time
@@ -55,7 +55,7 @@ class TotaraSite:
             state.insert(db, "item", item | {"timemodified": self._now()})
 
     def add_user(self, **values: Any) -> int:  # noqa: ANN401
-        """Add a user by hand; such a user is not HR Import's. Return the id."""
+        """Add a user manually, so that HR Import does not manage it. Return the id."""
         with database.transaction(self._path) as db:
             return state.insert(db, "user", {"timemodified": self._now()} | values)
 

@@ -1,7 +1,7 @@
-"""Runs one GraphQL document as Totara's API does: costs counted while it runs, errors in its own shape.
+"""Executes a GraphQL document as Totara's API does, with its complexity accounting and error format.
 
-Each mutation is a transaction of its own. One that fails ends the document, and the answer then holds no data, though
-the mutations before it stay done.
+Each mutation is its own transaction. A failing one ends the document and the response has no data, although earlier
+mutations stay committed.
 """
 
 import threading
@@ -30,7 +30,7 @@ from shared.json_types import Json
 
 Resolver = Callable[..., Any]
 
-#: Totara leaves out fields it does not know, where the language would refuse the document.
+# Totara omits unknown fields, where standard GraphQL would refuse the document.
 RULES: Final = tuple(rule for rule in specified_rules if rule is not FieldsOnCorrectTypeRule)
 
 BARE: Final = build_schema(SDL)
@@ -39,7 +39,7 @@ SCHEMA: Final = build_schema(SDL + PLUGIN.read_text("utf-8")) if PLUGIN.exists()
 
 
 class RefusedError(Exception):
-    """The site refuses an operation: its text is the ``debugMessage``."""
+    """The site refuses an operation. The message becomes the ``debugMessage``."""
 
 
 @dataclass(slots=True)
@@ -50,7 +50,7 @@ class Meter:
     used: int = 0
 
     def charge(self, points: int) -> None:
-        """Count points. Raises GraphQLError above the limit, in the midst of the work."""
+        """Add points. Raises GraphQLError in mid-execution once the limit is exceeded."""
         self.used += points
         if self.used > self.limit:
             raise GraphQLError(f"Query complexity exceeded maximum allowed complexity of {self.limit}.")
@@ -65,7 +65,7 @@ class Engine:
         self._lock = threading.Lock()
 
     def run(self, request: object, meter: Meter) -> Json:
-        """Return the answer to one document; points are left in ``meter``."""
+        """Return the response to one document, adding its points to ``meter``."""
         if not isinstance(request, dict) or not isinstance(request.get("query"), str):
             return self.failure("Invalid request, request cannot be empty")
         name = request.get("operationName")
@@ -85,7 +85,7 @@ class Engine:
         return {"data": _without(result.data, self._settings.shortened_output) or []}  # PHP's empty object
 
     def failure(self, text: str) -> Json:
-        """Return the answer of a call that failed as a whole."""
+        """Return the response of a call that failed as a whole."""
         return self._envelope([self._shape(GraphQLError("Internal server error"), text)])
 
     def _resolve(self, source: Any, info: GraphQLResolveInfo[Meter], **arguments: Any) -> Any:  # noqa: ANN401
@@ -123,7 +123,7 @@ class Engine:
 
 
 def _checked(schema: GraphQLSchema, query: str) -> tuple[DocumentNode | None, list[GraphQLError]]:
-    """Return a document, or why it is none."""
+    """Return the parsed document, or its errors."""
     try:
         document = parse(query)
     except GraphQLError as error:
@@ -135,7 +135,7 @@ def _checked(schema: GraphQLSchema, query: str) -> tuple[DocumentNode | None, li
 
 
 def _without(data: Any, names: frozenset[str]) -> Any:  # noqa: ANN401
-    """Return an answer without the fields this version does not know."""
+    """Return a response without the fields that this version lacks."""
     if isinstance(data, list):
         return [_without(one, names) for one in data]
     if isinstance(data, dict):

@@ -1,7 +1,6 @@
-"""The HTTP face of the sandbox's Totara: its token page and its GraphQL endpoint.
+"""The HTTP endpoints of the simulated Totara: OAuth tokens and GraphQL.
 
-Errors come with status 200, as from the product: only its rate limit (429), a wrong method (400) and an outage (503)
-show in the status.
+As in the product, errors have status 200, except the rate limit (429), a wrong method (400) and an outage (503).
 """
 
 import base64

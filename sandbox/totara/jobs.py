@@ -31,7 +31,7 @@ def created(db: sqlite3.Connection, settings: TotaraSettings, values: Json) -> J
 
 
 def changed(db: sqlite3.Connection, settings: TotaraSettings, target: Json, values: Json) -> Json:
-    """Change a job assignment, or refuse. Null clears, other than with users. Who owns it stays as it is."""
+    """Update a job assignment, or refuse. Unlike for users, null clears a field. The owner never changes."""
     row = found(db, settings, target)
     columns = _columns(db, settings, values, row["userid"])
     _check_days(columns.get("startdate", row["startdate"]), columns.get("enddate", row["enddate"]))
@@ -51,7 +51,7 @@ def removed(db: sqlite3.Connection, settings: TotaraSettings, target: Json) -> J
 
 
 def found(db: sqlite3.Connection, settings: TotaraSettings, target: Json | None) -> sqlite3.Row:
-    """Return the one job assignment a reference means."""
+    """Return the one job assignment that a reference identifies."""
     wanted: dict[str, str | int] = {}
     for name in ("id", "idnumber"):
         if (target or {}).get(name):

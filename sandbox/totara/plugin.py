@@ -1,7 +1,7 @@
-"""ESR Bridge's plugin in the sandbox's Totara: what it was seen to answer on a 17.3 site.
+"""Simulates ESR Bridge's Totara plugin, as observed on a 17.3 site.
 
-It records completions by the site's own import, one row at a time, and tells of changes by comparing what is with what
-was told.
+It records completions through the site's own import, one row at a time, and finds changes by comparing the current
+state with what it last reported.
 """
 
 import sqlite3
@@ -39,7 +39,7 @@ Key = tuple[str, str, int]
 
 
 class SandboxPlugin:
-    """Answers questions about one site, whose state lies in the sqlite file ``path``."""
+    """Resolves the plugin's queries for the site stored in the SQLite file ``path``."""
 
     def __init__(self, path: Path, settings: TotaraSettings, now: Callable[[], int]) -> None:
         self._path = path
@@ -51,7 +51,7 @@ class SandboxPlugin:
 
     @property
     def resolvers(self) -> Mapping[str, Callable[..., Any]]:
-        """What answers each field of the schema."""
+        """The resolver of each field in the schema."""
         return {
             f"{NAME}_site": self._allowed(self._site),
             f"{NAME}_certifications": self._allowed(self._certifications),
@@ -167,7 +167,7 @@ class SandboxPlugin:
         }
 
     def _rows(self, work: Callable[[sqlite3.Connection, sqlite3.Row, Json], Json]) -> Callable[..., Json]:
-        """Do the work for each row of an input by itself; who is not there is refused."""
+        """Wrap a handler to process each input row separately. A row with an unknown user is refused."""
 
         def answer(input: Json) -> Json:  # noqa: A002
             outcomes = []
@@ -202,7 +202,7 @@ class SandboxPlugin:
         return _outcome("history")
 
     def _harm(self, db: sqlite3.Connection, certifid: int, held: certs.Record, at: int) -> str:
-        """Return the code of what certifying somebody on a day would do."""
+        """Return the reason code if certifying on this date would do harm; otherwise an empty string."""
         terms = certs.terms(db, certifid, self._settings.zone)
         due = held.due if held.state == certs.EXPIRED else 0
         try:

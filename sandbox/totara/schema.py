@@ -1,13 +1,13 @@
-"""The part of Totara's external GraphQL schema that accounts and job assignments need, by its names there.
+"""The part of Totara's external GraphQL schema that accounts and job assignments need.
 
-ESR Bridge's plugin adds its own part to it, which is read from the plugin, as the product does.
+As in the product, the plugin's part of the schema is read from the plugin's own file.
 """
 
 from pathlib import Path
 from typing import Final
 
 PLUGIN: Final = Path(__file__).parents[2] / "lms-plugins" / "totara" / "webapi" / "external" / "esrbridge.graphqls"
-"""Stands beside the source; an installed bridge has no need of it."""
+"""Present only in the source tree; an installed bridge does not need it."""
 
 SDL: Final = """
 scalar core_id
@@ -93,7 +93,7 @@ type Mutation {
 }
 """
 
-#: Types of which each field that is answered costs a point.
+# Types for which each returned field costs one point.
 COUNTED: Final = frozenset({"core_user", "core_user_custom_field", "totara_job_job_assignment"})
 
 ROOT_POINTS: Final = {"Query": 5, "Mutation": 10}

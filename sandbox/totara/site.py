@@ -1,7 +1,6 @@
-"""An invented Totara 17.3 site: its GraphQL API, HR Import and certifications, as the product was observed to behave.
+"""A simulated Totara 17.3 site: its GraphQL API, HR Import and certifications, as observed in the product.
 
-Everything the site knows lies in one sqlite file; ``settings`` holds what its administrator could change, and the
-faults it can be given.
+All state is in one SQLite file. ``settings`` holds the administrator's options and the faults that can be injected.
 """
 
 import secrets
@@ -26,7 +25,7 @@ NO_HEADER: Final = "The request did not contain the required Authorization heade
 
 
 class SandboxTotara(TotaraCertifications):
-    """One site with its faces. ``settings`` may be changed while it runs."""
+    """One simulated site with all its interfaces. ``settings`` may be changed while it runs."""
 
     def __init__(
         self, path: Path, settings: TotaraSettings | None = None, *, clock: Callable[[], float] = time.time
@@ -54,7 +53,7 @@ class SandboxTotara(TotaraCertifications):
     # The API
 
     def token(self, client_id: str, client_secret: str, grant: str) -> Json:
-        """Return what the token page answers. A suspended service account gets a token all the same."""
+        """Return the token endpoint's response. A suspended service account still gets a token."""
         known = (client_id, client_secret) == (self.settings.client_id, self.settings.client_secret)
         if grant != "client_credentials":
             return {"error": "unsupported_grant_type", "error_description": "The grant type is not supported"}
@@ -65,11 +64,11 @@ class SandboxTotara(TotaraCertifications):
         return {"token_type": "Bearer", "expires_in": 86400, "access_token": made}
 
     def revoke_tokens(self) -> None:
-        """Make every token invalid that was given out so far."""
+        """Invalidate every token issued so far."""
         self._tokens.clear()
 
     def admit(self) -> bool:
-        """Whether the minute's points are not used up yet; a request may then go over them."""
+        """Whether the rate limit has points left for this minute. An admitted request may exceed them."""
         with self._lock:
             now = self._clock()
             while self._spent and now - self._spent[0][0] >= 60:
@@ -77,7 +76,7 @@ class SandboxTotara(TotaraCertifications):
             return sum(points for _, points in self._spent) < self.settings.points_per_minute
 
     def call(self, authorization: str, body: object) -> Json | list[Json]:
-        """Answer one document, or each of a list by itself."""
+        """Execute one document, or each document of a list independently."""
         scheme, _, token = authorization.partition(" ")
         if not authorization:
             return self._engine.failure(NO_HEADER)
@@ -131,6 +130,6 @@ class SandboxTotara(TotaraCertifications):
     # HR Import
 
     def run_hr_import(self, files: Path) -> None:
-        """Import what lies in ``<files>/csv/ready``, as the scheduled task does. Nothing is answered: read ``log``."""
+        """Import the files in ``<files>/csv/ready``, as the scheduled task does. The results are in ``log``."""
         with database.transaction(self._path) as db:
             totara_import.run(db, self.settings, files, self._now())

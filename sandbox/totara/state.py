@@ -1,4 +1,4 @@
-"""What one sandbox Totara site holds: one sqlite file, the same users behind its API and its HR Import."""
+"""The state of one sandbox Totara site: one SQLite file, shared by its API and its HR Import."""
 
 import json
 import sqlite3
@@ -55,7 +55,7 @@ Row = Mapping[str, Any]
 
 @dataclass(slots=True)
 class TotaraSettings:
-    """The site's settings, and the faults it can be given. A test or demo changes them while the site runs."""
+    """The site's settings and injectable faults. A test or demo changes them while the site runs."""
 
     client_id: str = "esr-bridge"
     client_secret: str = "invented-secret"  # noqa: S105 - of an invented site
@@ -64,14 +64,14 @@ class TotaraSettings:
     service_zone: str = "Europe/Paris"
     """Time zone of the service account; ahead of UTC keeps profile dates on their day."""
     users_hidden: bool = False
-    """The service account lacks the right to see others: lists hold nobody but itself, and no error says so."""
+    """The service account may not view other users: lists contain only itself, without an error."""
     jobs_allowed: bool = True
     error_level: Literal["none", "normal", "developer"] = "normal"
     emails_shown: bool = False
     points_per_minute: int = 250_000
     points_per_request: int = 6_000
     shortened_output: frozenset[str] = frozenset()
-    """Fields of a user that this version of the site does not know: they are missing from answers."""
+    """User fields that this version of the site does not support. They are omitted from responses."""
     plugin: bool = True
     """Whether ESR Bridge's plugin is installed; ``plugin_refused``: the service account may not use it."""
     plugin_refused: bool = False
@@ -81,9 +81,9 @@ class TotaraSettings:
     max_request_bytes: int | None = None
     """The web server answers 413 to a larger API request."""
     lose_replies: int = 0
-    """So many of the next calls that write are done, and their replies do not arrive."""
+    """The number of upcoming write calls that succeed but lose their response."""
     write_errors: int = 0
-    """So many of the next creations lose a race in the database: half of them were done by the other side."""
+    """The number of upcoming creations that lose a database race. In half of them the user is created anyway."""
     zone: str = "Europe/London"
     date_format: str = "d/m/Y"
     delimiter: str = ","
@@ -158,6 +158,6 @@ def field_taken(db: sqlite3.Connection, shortname: str, data: str, userid: int) 
 
 
 def options_of(definition: sqlite3.Row) -> list[str]:
-    """Return what a menu offers."""
+    """Return a menu field's options."""
     offered: list[str] = json.loads(definition["options"])
     return offered

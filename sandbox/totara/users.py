@@ -1,4 +1,4 @@
-"""Users as Totara's API lists, creates and changes them: its rules, its texts and its oddities."""
+"""Lists, creates and updates users with the rules, messages and quirks of Totara's API."""
 
 import base64
 import json
@@ -23,7 +23,7 @@ UNIQUE: Final = (
 
 
 def listed(db: sqlite3.Connection, settings: TotaraSettings, query: Json | None) -> Json:
-    """Return a page of users. Whoever shares the last sort value of a page is passed over by the next one."""
+    """Return a page of users. The next page skips any user who shares this page's last sort value."""
     pagination = (query or {}).get("pagination") or {}
     sort = (query or {}).get("sort") or [{"column": "id", "direction": "ASC"}]
     if len(sort) > 1:
@@ -50,7 +50,7 @@ def listed(db: sqlite3.Connection, settings: TotaraSettings, query: Json | None)
 
 
 def shown(db: sqlite3.Connection, settings: TotaraSettings, row: sqlite3.Row) -> Json:
-    """Return a user as answers show them: e-mails are hidden as a rule."""
+    """Serialise a user for a response. E-mail addresses are hidden by default."""
     kinds = {name: one["datatype"] for name, one in state.definitions(db).items()}
     user: Json = {name: row[name] for name in ("idnumber", "username", "firstname", "lastname", "middlename")}
     user |= {"id": str(row["id"]), "fullname": f"{row['firstname']} {row['lastname']}"}
@@ -65,7 +65,7 @@ def shown(db: sqlite3.Connection, settings: TotaraSettings, row: sqlite3.Row) ->
 
 
 def referred(db: sqlite3.Connection, settings: TotaraSettings, reference: Json | None) -> sqlite3.Row:
-    """Return the one user a reference means. Everything given must agree; one text for every failure."""
+    """Return the one user that a reference matches on all its fields. Every failure has the same message."""
     wanted = {name: value for name, value in (reference or {}).items() if value not in (None, "")}
     found = state.find(db, "user", deleted=0, **wanted) if wanted else []
     if len(found) != 1 or (settings.users_hidden and found[0]["username"] != "apiservice"):
@@ -89,7 +89,7 @@ def created(db: sqlite3.Connection, settings: TotaraSettings, values: Json, now:
 
 
 def changed(db: sqlite3.Connection, settings: TotaraSettings, target: Json, values: Json, now: int) -> sqlite3.Row:
-    """Change a user, or refuse. What is null is left as it is."""
+    """Update a user, or raise RefusedError. Null values are left unchanged."""
     row = referred(db, settings, target)
     if values.get("suspended") and row["username"] == "apiservice":
         raise RefusedError("A service account user is not allowed to suspend itself when making a request.")

@@ -1,4 +1,4 @@
-"""From a changed decision to the event that tells of it, and to the fate of its line."""
+"""Maps a changed decision to its event and to the outcome of its line."""
 
 from typing import Any
 
@@ -13,7 +13,7 @@ _ON_ITS_WAY = ("certification", "evidence")
 
 
 def fate_of(decision: Decision) -> Fate | None:
-    """Return the fate that a decision gives its line, or None when it is simply applied."""
+    """Return the outcome that a decision gives its line, or None if the line is simply applied."""
     return PARKED.get(decision.verdict) or IGNORED.get(decision.verdict)
 
 
@@ -26,9 +26,9 @@ def announce(
     cause: Cause,
     withdraws: bool = False,
 ) -> None:
-    """Emit the event for a decision that is new, different, or gone (None).
+    """Emit the event for a new, changed or removed (None) decision.
 
-    ``withdraws``: whether the trust has the LMS give back what ESR has deleted.
+    ``withdraws`` is whether the trust removes from the LMS any achievement that ESR deletes.
     """
     event = _event(key, decision, before, revision, cause, withdraws)
     if event is not None:
@@ -55,7 +55,7 @@ def _event(
 def _gone(
     key: PersonKey, before: Decision, revision: int, cause: Cause, withdraws: bool
 ) -> events.CertificationWithdrawn | events.CompetenceWithdrawn | events.CompetenceMirrored | None:
-    """Return what tells that something said before stands no more: to ESR, or to the LMS."""
+    """Return the event that withdraws an earlier decision from ESR or the LMS."""
     vpd, person_id = key
     if before.verdict == "to_esr":
         return events.CertificationWithdrawn(

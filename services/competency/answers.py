@@ -1,6 +1,6 @@
-"""What ESR answered to each item that told of a completion: kept by item, and said of the completion.
+"""Stores ESR's confirmation of each item and summarises it on the completion's decision.
 
-An item is a record in a completion file. Of several items of one completion the last that left says where it stands.
+An item is a record in a completion file. If a completion has several, the last one sent determines its status.
 """
 
 from collections.abc import Iterable, Sequence
@@ -16,12 +16,12 @@ Said = events.CompletionAnswer | events.ConfirmationOverdue
 
 
 def among(heard: Iterable[events.Event]) -> list[Said]:
-    """Return the events that tell where an item stands with ESR."""
+    """Return the events that report an item's status in ESR."""
     return [one for one in heard if isinstance(one, events.CompletionAnswer | events.ConfirmationOverdue)]
 
 
 async def note(connection: AsyncConnection, said: Sequence[Said], moment: datetime) -> None:
-    """Store answers; the newest to an item stands, whatever order they come in, and any stands above silence."""
+    """Store confirmations. The highest revision wins in any order of arrival, and any reply replaces overdue."""
     newest: dict[tuple[str, str, int, str], Said] = {}
     for one in said:
         identity = (one.vpd, one.sent_file, one.position, one.reference)

@@ -1,4 +1,4 @@
-"""Mappings that keep training from moving, and training that the other side does not show."""
+"""Reports mappings that block training records, and training that is missing from ESR or the LMS."""
 
 from collections.abc import Sequence
 from datetime import datetime

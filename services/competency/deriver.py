@@ -1,6 +1,6 @@
-"""Facts to decisions, changed decisions to events, for whole people, within a unit of work.
+"""Derives each person's decisions from their facts and publishes the changes, within a unit of work.
 
-Rows are locked in the same order everywhere: the versions of mappings, the queue, people.
+Rows are always locked in the same order: mapping versions, the queue, people.
 """
 
 from collections import defaultdict
@@ -27,16 +27,16 @@ from shared.events import Cause, MappingMissing
 from shared.facts import Fact, newest
 
 OF_THE_LMS: Final = ("completion", "certification")
-"""Facts whose files are counted apart from ESR's."""
+"""Entities whose files are numbered separately from ESR's."""
 
 NO_CAUSE: Final = Cause("", "", 0)
 
 Mappings = Dictionary[str, MappingSet]
-"""The mappings in force in each trust."""
+"""The active mappings of each trust."""
 
 
 class Deriver:
-    """Decides for people under the mappings in force."""
+    """Derives decisions for people under the active mappings."""
 
     def __init__(self, config: BridgeConfig, facts: FactStore, clock: Clock) -> None:
         self._config = config
@@ -44,17 +44,17 @@ class Deriver:
         self._clock = clock
 
     def said_in_bridge_yaml(self, vpd: str) -> MappingSet:
-        """Return what ``bridge.yaml`` says now."""
+        """Return the mappings currently in ``bridge.yaml``."""
         trust = self._config.last_said_of(vpd)
         return of_config(trust.mappings if trust else ())
 
     async def hold(self, unit: Unit, vpds: Iterable[str]) -> dict[str, MappingSet]:
-        """Return the mappings in force in trusts; they do not change until the unit ends."""
+        """Return the active mappings of these trusts, locked until the unit of work ends."""
         held = await versions.hold(unit.connection, vpds)
         return {vpd: await self.content(unit, vpd, number) for vpd, number in held.items()}
 
     async def content(self, unit: Unit, vpd: str, number: int) -> MappingSet:
-        """Return what a version says. Raises DecisionError when there is none of that number."""
+        """Return the mappings of a version. Raises DecisionError if it does not exist."""
         if number == versions.BRIDGE_YAML:
             noted = await versions.configured(unit.connection, [vpd])
             return from_json(noted[vpd], stored=True) if vpd in noted else self.said_in_bridge_yaml(vpd)
@@ -64,11 +64,11 @@ class Deriver:
         return from_json(row.content, stored=True)
 
     async def catalogue(self, unit: Unit, vpd: str, mappings: MappingSet) -> Catalogue:
-        """Return what is known of a trust's competences and certifications, with mappings."""
+        """Return a trust's competences and certifications, combined with these mappings."""
         return await store.catalogue(unit.connection, vpd, mappings)
 
     async def people(self, unit: Unit, mappings: Mappings, concerned: Dictionary[PersonKey, Cause]) -> None:
-        """Decide for these people, announce what changed, and settle the lines that waited."""
+        """Derive decisions for these people, publish the changes and record the outcomes of parked lines."""
         if not concerned:
             return
         states = await store.lock(unit.connection, concerned)
@@ -83,7 +83,7 @@ class Deriver:
         holdings = {}
         for key, known in states.items():
             held, mine = before.get(key, {}), facts.get(key, ())
-            if not held and not mine:  # nobody has said anything of their learning, nor ever has: decisions stay
+            if not held and not mine:  # no training facts now or in the past
                 continue
             said = said_of(held)
             before_now = said | withdrawn_from_esr(held)
@@ -109,12 +109,12 @@ class Deriver:
 
 
 def said_of(held: Dictionary[tuple[str, str], Held]) -> dict[tuple[str, str], Decision]:
-    """Return the decisions that stand."""
+    """Return the decisions that have not been removed."""
     return {identity: one.decision for identity, one in held.items() if one.decision.verdict != "removed"}
 
 
 def withdrawn_from_esr(held: Dictionary[tuple[str, str], Held]) -> dict[tuple[str, str], Decision]:
-    """Return completions that ESR was told of until the LMS took them back: what ESR holds of them is our own."""
+    """Return completions sent to ESR and later withdrawn by the LMS. ESR's copies came from the bridge."""
     gone = {identity: one.decision for identity, one in held.items() if one.decision.verdict == "removed"}
     return {
         identity: one for identity, one in gone.items() if one.source == "lms" and one.competence_id and not one.why
@@ -122,9 +122,9 @@ def withdrawn_from_esr(held: Dictionary[tuple[str, str], Held]) -> dict[tuple[st
 
 
 def brought_by_us(held: Dictionary[tuple[str, str], Held]) -> Brought:
-    """Return which certifications of which days the bridge itself has ever brought to the LMS.
+    """Return the achievement dates that the bridge has ever written to the LMS, by certification.
 
-    The LMS keeps them when ESR deletes what they came from. They are no news for ESR, then or ever.
+    The LMS retains them when ESR deletes the source record. They must never be sent to ESR as new completions.
     """
     found: dict[str, set[str]] = defaultdict(set)
     for one in (held_.decision for held_ in held.values() if held_.decision.source == "esr"):
@@ -135,7 +135,7 @@ def brought_by_us(held: Dictionary[tuple[str, str], Held]) -> Brought:
 
 
 def _withdrawal(gone: Decision, decided: Dictionary[tuple[str, str], Decision]) -> Cause | None:
-    """Return the LMS's file that took a completion back, where that is why ESR is not to be told of it any more."""
+    """Return the LMS file that withdrew a completion, if that is why the decision was removed."""
     for one in decided.values():
         if one.verdict == "withdrawn" and gone.key.startswith(f"{one.key}|"):
             return Cause("lms", one.version.file, one.version.file_no)
@@ -143,7 +143,7 @@ def _withdrawal(gone: Decision, decided: Dictionary[tuple[str, str], Decision]) 
 
 
 async def _tell_missing(unit: Unit, unmapped: Dictionary[tuple[str, str], Cause]) -> None:
-    """Tell once of each competence that people hold and no mapping covers; counts are asked for."""
+    """Publish one event per competence that people hold and no mapping covers. Counts come from the API."""
     for vpd, name in await queue.newly_missing(unit.connection, unmapped):
         unit.emit(MappingMissing(vpd=vpd, cause=unmapped[vpd, name], kind="competence", name=name), "competence", name)
 
@@ -151,7 +151,7 @@ async def _tell_missing(unit: Unit, unmapped: Dictionary[tuple[str, str], Cause]
 def _change(
     unit: Unit, key: PersonKey, decision: Decision, held: Held | None, cause: Cause, withdraws: bool
 ) -> list[tuple[PersonKey, Held]]:
-    """Announce and settle one decision; return it for storing when it is new or different."""
+    """Publish a decision and record its line's outcome. Return it for storing if it is new or changed."""
     waited = fate_of(decision)
     line = (key[0], decision.version.file, decision.version.line)
     before = held.decision if held and held.decision.verdict != "removed" else None
@@ -172,12 +172,12 @@ def _change(
 
 
 def _settle_old_line(unit: Unit, vpd: str, before: Decision) -> None:
-    """A line that waited and was overtaken by a newer record or a deletion waits no more."""
+    """Mark a parked line as superseded by a newer record or a deletion."""
     if before.verdict.startswith("parked"):
         unit.settle(vpd, before.version.file, before.version.line, Fate.SUPERSEDED)
 
 
 def _newer(cause: Cause, facts: Sequence[Fact]) -> Cause:
-    """The gate of what is decided: the newest ESR file that it rests on."""
+    """Return the barrier for a person's decisions: the newest ESR file that they derive from."""
     version = newest([fact for fact in facts if fact.entity not in OF_THE_LMS])
     return cause if cause.file_no >= version.file_no else Cause("feed", version.file, version.file_no)

@@ -1,9 +1,8 @@
-"""What each achievement and each LMS completion means, derived per person from all facts. No I/O here.
+"""Derives the meaning of each achievement and LMS completion from all of a person's facts. No I/O.
 
-ESR's achievements become certifications in the LMS where the trust maps the competence, and evidence where it does
-not. Completions made in the LMS become ESR competences. Nothing is said twice: what ESR told us is not sent back to
-ESR, and what ESR mirrors of our own completions is not written to the LMS again. Once a thing has been said, later
-facts that mirror it do not take it back.
+ESR achievements become LMS certifications if the trust maps the competence, and evidence otherwise. LMS completions
+become ESR competences. Nothing is echoed: ESR's records are not sent back to ESR, and ESR's copies of our completions
+are not written to the LMS again. A later fact that mirrors a published decision does not withdraw it.
 """
 
 from collections import defaultdict
@@ -41,11 +40,11 @@ def decide(
     day: date = date.min,
     brought: Brought = NOTHING_BROUGHT,
 ) -> dict[tuple[str, str], Decision]:
-    """Decide what every fact of one person means.
+    """Decide what each of one person's facts means.
 
-    ``known`` is what ``people`` has told of the person. ``before`` holds earlier decisions by identity. What has run
-    out before the business ``day`` is not written to the LMS as a certification. ``brought``: what the bridge itself
-    has ever written there.
+    ``known`` is the person's state from ``people``. ``before`` holds earlier decisions by identity. An achievement that
+    expired before the business ``day`` is not written to the LMS as a certification. ``brought`` lists everything the
+    bridge has ever written there.
     """
     person = known if isinstance(known, Known) else Known("employee" if known else "")
     said = list(facts)
@@ -66,7 +65,7 @@ def decide(
 
 
 def shown(facts: Iterable[Fact], decision: Decision, same_within_days: int) -> bool:
-    """Whether the LMS has ever shown what a decision had written there, or something newer in its place."""
+    """Whether the LMS has ever reported the completion that a decision wrote, or a newer one."""
     learnt = _of_lms(facts)
     days = [
         completion.day
@@ -78,7 +77,7 @@ def shown(facts: Iterable[Fact], decision: Decision, same_within_days: int) -> b
 
 @dataclass(frozen=True, slots=True)
 class _Learnt:
-    """What the LMS told of one person, with the facts that say so."""
+    """One person's LMS records, each paired with its fact."""
 
     completions: list[tuple[Fact, Completion]] = field(default_factory=list)
     taken_back: list[tuple[Fact, Completion]] = field(default_factory=list)
@@ -86,7 +85,7 @@ class _Learnt:
 
 
 def _of_lms(facts: Iterable[Fact]) -> _Learnt:
-    """Read the LMS's facts; what a report tells counts as a completion where no completion file has told of it."""
+    """Parse the LMS facts. A report row counts as a completion unless a completion file already has it."""
     learnt = _Learnt()
     for fact in facts:
         if fact.entity == "completion":
@@ -106,7 +105,7 @@ def _withdrawn(said: tuple[Fact, Completion]) -> Decision:
 
 
 def _of_reports(rows: Iterable[tuple[Fact, ReportRow]], told: set[str]) -> list[tuple[Fact, Completion]]:
-    """Return the completions that only reports tell of: the same one may come by a completion file too."""
+    """Return the completions found only in reports. The same completion may also arrive in a file."""
     found: dict[str, tuple[Fact, Completion]] = {}
     for fact, row in sorted(rows, key=lambda one: one[0].version.order):
         completion = row.completion
@@ -118,7 +117,7 @@ def _of_reports(rows: Iterable[tuple[Fact, ReportRow]], told: set[str]) -> list[
 def _of_elements(
     facts: Iterable[Fact], around: Surroundings, before: Before
 ) -> tuple[list[Decision], Mapping[str, list[InEsr]]]:
-    """Return the decisions on ESR's elements, and what ESR holds of each competence."""
+    """Return the decisions on ESR's elements, and ESR's records of each competence."""
     decided: list[Decision] = []
     achieved: list[Achievement] = []
     held: dict[str, list[InEsr]] = defaultdict(list)
@@ -144,7 +143,7 @@ def _of_elements(
 
 
 def _by_element(before: Before) -> dict[str, dict[str, Decision]]:
-    """Return earlier decisions on achievements by competency element and key: it has a key for each certification."""
+    """Group earlier achievement decisions by competency element and key (one key per certification)."""
     found: dict[str, dict[str, Decision]] = defaultdict(dict)
     for (source, key), said in before.items():
         if source == "esr":

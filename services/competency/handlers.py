@@ -1,7 +1,7 @@
-"""Records and events to facts, facts to decisions, changed decisions to events.
+"""Message handlers: store records and events as facts, derive decisions and publish the changes.
 
-Like everywhere, facts are committed first and decided upon afterwards, so that of two replicas each holding half of
-what matters, the later one sees all of it.
+Facts are committed before deriving, so if two replicas each receive half of the relevant facts, the later one sees them
+all.
 """
 
 from collections import defaultdict
@@ -35,11 +35,11 @@ BUNDLES_QUEUE: Final = "competency.bundles"
 EVENTS_QUEUE: Final = "competency.events"
 
 TICK_PEOPLE: Final = 500
-"""People decided for again in one transaction."""
+"""People re-derived in one transaction."""
 
 
 class CompetencyHandlers:
-    """What ``competency`` does with messages."""
+    """Message handlers of the ``competency`` service."""
 
     def __init__(self, work: Work, config: BridgeConfig) -> None:
         self._work = work
@@ -51,7 +51,7 @@ class CompetencyHandlers:
         self._to_configure = {trust.vpd for trust in config.trusts}
 
     async def on_records(self, messages: Sequence[Message]) -> None:
-        """Store definitions, elements and completions, then decide for the people they concern."""
+        """Store definitions, elements and completions, then derive decisions for the affected people."""
         batch = records.sort_out(messages, partial(fact_of, today=self._work.clock.today()), deletion_of)
         stored = await self._facts.commit(self._work.engine, batch, queue.enqueue_people)
         for vpd in sorted({fact.vpd for _, fact in batch.facts if fact.entity == "competence"}):
@@ -68,7 +68,7 @@ class CompetencyHandlers:
                 unit.dead_letter(message, RECORDS_QUEUE, fault)
 
     async def on_events(self, messages: Sequence[Message]) -> None:
-        """Learn who is known, and what ESR answered; take up what waited for a person."""
+        """Store people's states and ESR's confirmations, then process records parked for those people."""
         people: dict[PersonKey, events.PersonEvent] = {}
         heard = [events.decode(one.type, one.body) for one in messages if one.type in events.TYPES]
         if lists := [one for one in heard if isinstance(one, events.CertificationsListed)]:
@@ -94,10 +94,9 @@ class CompetencyHandlers:
         await self.comparing.heard.give_up(self._work, message, queue, error)
 
     async def tick(self, vpd: str = "") -> int:
-        """Bring mappings into force that ``bridge.yaml`` has changed or whose day has come, and decide again for some
-        of those who wait.
+        """Activate changed or scheduled mappings, then re-derive a batch of queued people.
 
-        Of one trust or of all; return how many there were.
+        Covers one trust, or all if ``vpd`` is empty. Returns the number of items processed.
         """
         configured = 0
         if self._to_configure:  # changed settings come with new handlers
@@ -116,7 +115,7 @@ class CompetencyHandlers:
         return configured + len(trusts) + len(waiting)
 
     async def _on_listed(self, said: Sequence[events.CertificationsListed]) -> None:
-        """Learn which certifications the LMS has; whom new terms concern is decided for again soon."""
+        """Store the LMS's certifications and queue the people affected by changed renewal terms."""
         async with self._work.unit() as unit:
             mappings = await self.deriver.hold(unit, {one.vpd for one in said})
             for vpd, changed in (await listed.note(unit.connection, said)).items():
@@ -127,10 +126,9 @@ class CompetencyHandlers:
     async def _concerned(
         self, unit: Unit, mappings: Mappings, batch: Batch, told: Sequence[tuple[Record, Fact]]
     ) -> dict[PersonKey, Cause]:
-        """Return whom this batch concerns, each with the file to blame where no fact will tell it.
+        """Return the people this batch affects, each with a fallback cause for when no fact supplies one.
 
-        A definition that is new or different concerns everyone who holds the competence; what is only repeated concerns
-        nobody.
+        A new or changed definition affects everyone who holds the competence. A repeated one affects nobody.
         """
         concerned = {(fact.vpd, fact.owner): NO_CAUSE for _, fact in told if fact.owner}
         definitions: dict[str, list[Record]] = defaultdict(list)

@@ -24,7 +24,7 @@ NAME = "competency"
 
 
 def build(context: Context) -> Component:
-    """Put the service together."""
+    """Build the service."""
     competency = CompetencyHandlers(context.work, context.config)
 
     def build_router() -> APIRouter:

@@ -1,4 +1,4 @@
-"""What ``competency`` holds of one person."""
+"""The personal data that ``competency`` stores, for the subject access export."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""The SQL of people whom a mapping concerns: who they are, and the queue of those to be decided for again."""
+"""Queries for the people a mapping affects, and the queue of people to re-derive."""
 
 from collections.abc import Iterable, Sequence
 from typing import Any, Final
@@ -20,11 +20,10 @@ async def concerned(
     after: str = "",
     limit: int | None = None,
 ) -> list[PersonKey]:
-    """Return people with an achievement of one of these competences (ids and names), or a completion of one of these
-    certifications, by person ID.
+    """Return the people who hold one of these competences (by ID or name) or certifications, by person ID.
 
-    Facts are searched, not decisions: a fact is committed before anything is decided on it, so that of a definition
-    and an achievement that arrive together, whichever is decided later sees the other.
+    This searches facts, not decisions. Facts are committed first, so if a definition and an achievement arrive
+    together, whichever is derived later sees the other.
     """
     said = {"vpd": vpd, "competences": list(competences), "certifications": list(certifications)}
     rows = await connection.execute(_CONCERNED, said | {"after": after, "most": limit})
@@ -34,19 +33,19 @@ async def concerned(
 async def enqueue(
     connection: AsyncConnection, vpd: str, competences: Sequence[str], certifications: Sequence[str]
 ) -> int:
-    """Have those decided for again soon whom these concern; return how many wait in all."""
+    """Queue the affected people for re-derivation. Return the trust's queue length."""
     said = {"vpd": vpd, "competences": list(competences), "certifications": list(certifications)}
     await connection.execute(_ENQUEUE, said | {"after": "", "most": None})
     return (await connection.execute(select(func.count()).where(AGAIN.c.vpd == vpd))).scalar_one()
 
 
 async def enqueue_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> None:
-    """Have people decided for again soon."""
+    """Queue people for re-derivation."""
     await connection.execute(_ENQUEUE_PEOPLE, _columns(keys))
 
 
 async def queued(connection: AsyncConnection, limit: int, vpd: str = "") -> list[PersonKey]:
-    """Return people, of one trust or of whichever, who wait to be decided for again."""
+    """Return queued people, of one trust or of all."""
     query = select(AGAIN.c.vpd, AGAIN.c.person_id).order_by(AGAIN.c.vpd, AGAIN.c.person_id).limit(limit)
     if vpd:
         query = query.where(AGAIN.c.vpd == vpd)
@@ -54,12 +53,12 @@ async def queued(connection: AsyncConnection, limit: int, vpd: str = "") -> list
 
 
 async def take(connection: AsyncConnection, keys: Iterable[PersonKey]) -> list[PersonKey]:
-    """Take people off the queue, except those whom another replica is taking."""
+    """Remove people from the queue, skipping those that another replica has locked."""
     return [(row.vpd, row.person_id) for row in await connection.execute(_TAKE, _columns(keys))]
 
 
 async def newly_missing(connection: AsyncConnection, names: Iterable[tuple[str, str]]) -> list[tuple[str, str]]:
-    """Note (trust, competence name) without a mapping; return those that were never noted before."""
+    """Record unmapped (trust, competence name) pairs. Return those not seen before."""
     ordered = sorted(set(names))
     if not ordered:
         return []
@@ -68,7 +67,7 @@ async def newly_missing(connection: AsyncConnection, names: Iterable[tuple[str, 
 
 
 async def missing(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[dict[str, Any]]:
-    """Return what no mapping covers, most frequent first: achievements that are evidence for that, and completions."""
+    """Return the achievements and completions that no mapping covers, most frequent first."""
     rows = await connection.execute(_UNMAPPED, {"vpd": vpd, "most": limit})
     return [dict(row) for row in rows.mappings()]
 

@@ -1,4 +1,4 @@
-"""Records as facts and deletions of this service."""
+"""Converts records into this service's facts and deletions."""
 
 from datetime import date
 
@@ -13,7 +13,7 @@ from shared.records import Record
 
 
 def deletion_of(record: Record) -> Deletion:
-    """Return what a record deletes. Raises RecordError when it names nothing."""
+    """Return the deletion for a record. Raises RecordError if it has no ID."""
     name = {"competence": "competence_id", "competency_element": "competency_element_id"}.get(record.entity, "")
     key = record.fields.get(name, "")
     if not key:
@@ -22,7 +22,7 @@ def deletion_of(record: Record) -> Deletion:
 
 
 def fact_of(record: Record, today: date | None = None) -> Fact:
-    """Turn a record into a fact; what cannot be decided upon later is refused now."""
+    """Convert a record into a fact, rejecting now anything that could not be derived later."""
     vpd, data = record.message.vpd, dict(record.fields)
     if record.entity == "competence":
         definition = records.read(record, Definition)
@@ -44,14 +44,14 @@ def fact_of(record: Record, today: date | None = None) -> Fact:
             _check_dates(row.completion, today)
         key = f"{row.user_idnumber}|{row.certification_idnumber}"
         completed = row.completed_at.isoformat() if row.completed_at else ""
-        # A history tells of the very completion that stands while its window is open, and must not hide that it does.
+        # A history row can repeat the current completion while its renewal window is open, and must not overwrite it.
         moment = f"history {completed}" if row.status == "history" else completed
         return Fact(vpd, record.entity, key, moment, person_id, record.version, data)
     raise RecordError(MessageCode.R903, f"{record.entity} is not a record that competency handles")
 
 
 def _check_dates(completion: Completion, today: date | None) -> None:
-    """Raise RecordError for dates that cannot be right, however the record came. A wrong one can be withdrawn."""
+    """Raise RecordError for impossible dates from any source. A completion with such dates can be withdrawn."""
     if not completion.has_day:
         raise RecordError(LmsCode.L103, "completed_at is at the very edge of the calendar")
     if not completion.withdrawn and (impossible := find_impossible_date(completion.day, completion.expires_on, today)):
@@ -60,7 +60,7 @@ def _check_dates(completion: Completion, today: date | None) -> None:
 
 
 def _learner(vpd: str, user_idnumber: str) -> str:
-    """Return the person ID in an account's idnumber. Raises RecordError when it is none that the bridge gave here."""
+    """Return the person ID in an account's idnumber. Raises RecordError unless it is one of this trust's."""
     trust, _, person_id = user_idnumber.partition("-")
     if trust != vpd or not person_id:
         raise RecordError(LmsCode.L102, "user_idnumber is not '<trust>-<person ID>' of this trust")

@@ -1,4 +1,4 @@
-"""The SQL of who is known and what was decided."""
+"""Queries for known people and their decisions."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
@@ -24,14 +24,14 @@ _DECISION: Final = msgspec.json.Decoder(Decision)
 
 
 class Held(msgspec.Struct, frozen=True, gc=False):
-    """A decision as stored, and how many times it was changed."""
+    """A stored decision and the number of times it has changed."""
 
     decision: Decision
     revision: int
 
 
 async def lock(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, Known]:
-    """Lock people in key order, making rows for new ones; return what is known of each."""
+    """Lock people in key order, creating rows for new ones. Return the state of each."""
     ordered = sorted(set(keys))
     columns = {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
     await connection.execute(_CREATE, columns)
@@ -40,7 +40,7 @@ async def lock(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[P
 
 
 async def known(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, Known]:
-    """Return what is known of people, without a lock; nothing of those of whom nothing is stored."""
+    """Return people's states without locking. Unknown people are omitted."""
     ordered = sorted(set(keys))
     columns = {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
     rows = await connection.execute(_KNOWN, columns)
@@ -48,7 +48,7 @@ async def known(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[
 
 
 async def learn(connection: AsyncConnection, people: Mapping[PersonKey, Person]) -> None:
-    """Note what ``people`` said of people, newest revision first."""
+    """Store people's states from ``people``. The highest revision wins."""
     ordered = sorted(people)
     await connection.execute(
         _LEARN,
@@ -69,14 +69,14 @@ async def definitions(connection: AsyncConnection, vpd: str) -> dict[str, Defini
 
 
 async def catalogue(connection: AsyncConnection, vpd: str, said: MappingSet) -> Catalogue:
-    """Return what is known of a trust's competences and certifications, with mappings."""
+    """Return a trust's competences and certifications, combined with these mappings."""
     return Catalogue(await definitions(connection, vpd), said, await listed(connection, vpd))
 
 
 async def decisions(
     connection: AsyncConnection, keys: Iterable[PersonKey]
 ) -> dict[PersonKey, dict[tuple[str, str], Held]]:
-    """Return what was decided so far for each person."""
+    """Return each person's stored decisions."""
     ordered = sorted(keys)
     rows = await connection.execute(
         _DECISIONS, {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
@@ -109,7 +109,7 @@ async def save(connection: AsyncConnection, changed: Sequence[tuple[PersonKey, H
 
 
 async def remove(connection: AsyncConnection, gone: Sequence[tuple[PersonKey, Decision]]) -> None:
-    """Mark decisions whose fact was deleted; the row stays, so that its revision goes on."""
+    """Mark decisions whose fact was deleted. The row remains so that its revision keeps increasing."""
     if gone:
         await connection.execute(
             _REMOVE,
@@ -123,14 +123,14 @@ async def remove(connection: AsyncConnection, gone: Sequence[tuple[PersonKey, De
 
 
 async def count_by_verdict(connection: AsyncConnection, vpd: str) -> dict[str, int]:
-    """Return how many decisions of a trust have which verdict."""
+    """Count a trust's decisions by verdict."""
     number = func.count().label("number")
     query = select(DECISIONS.c.verdict, number).where(DECISIONS.c.vpd == vpd).group_by(DECISIONS.c.verdict)
     return {row.verdict: row.number for row in await connection.execute(query)}
 
 
 async def parked(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[dict[str, Any]]:
-    """Return what waits, with its file, line and what it waits for."""
+    """Return the parked records, each with its file, line and missing dependency."""
     query = (
         select(DECISIONS.c.person_id, DECISIONS.c.verdict, DECISIONS.c.need, DECISIONS.c.decision)
         .where(DECISIONS.c.vpd == vpd, DECISIONS.c.verdict.like("parked%"))

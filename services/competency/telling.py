@@ -1,4 +1,4 @@
-"""What was decided of people's training, told again as it stands."""
+"""Republishes the current training decisions."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -22,10 +22,10 @@ _APART: Final = "\x1f"
 
 
 def tellers(deriver: Deriver) -> dict[str, Teller]:
-    """Return what tells each part of the state."""
+    """Return the publisher for each part of the state."""
 
     async def tell_decisions(unit: Unit, vpd: str, after: str, limit: int) -> str:
-        """Tell decisions, by person, source and key."""
+        """Publish a page of decisions, ordered by person, source and key."""
         mappings = await deriver.hold(unit, [vpd])
         withdraws = mappings[vpd].on_removal == "withdraw"
         query = select(DECISIONS).where(DECISIONS.c.vpd == vpd)
@@ -44,12 +44,12 @@ def tellers(deriver: Deriver) -> dict[str, Teller]:
 
 
 def _ended(decision: Decision) -> bool:
-    """Whether ESR held by itself what the LMS held too, and holds it no longer."""
+    """Whether ESR had its own copy of an LMS completion and has since deleted it."""
     return decision.verdict == "removed" and decision.source == "esr" and bool(decision.completed_at)
 
 
 async def _mirrored(unit: Unit, vpd: str, people: Sequence[str]) -> frozenset[tuple[str, str, str]]:
-    """Return person, competence and day of what ESR holds of these people by itself."""
+    """Return the person, competence and date of ESR's own copies of these people's completions."""
     mine = (DECISIONS.c.vpd == vpd) & DECISIONS.c.person_id.in_(set(people)) & (DECISIONS.c.verdict == "mirror")
     rows = await unit.connection.execute(select(DECISIONS.c.person_id, DECISIONS.c.decision).where(mine))
     return frozenset((row.person_id, *msgspec.convert(row.decision, Decision).mirrored) for row in rows)
@@ -62,5 +62,5 @@ def _tell(unit: Unit, key: tuple[str, str], decision: Decision, revision: int, w
         was: Verdict = ("mirror" if _ended(decision) else "evidence") if of_esr else "to_esr"
         gone = msgspec.structs.replace(decision, verdict=was)
         announce(unit, key, None, gone, revision, cause, withdraws)
-    elif decision.verdict != "unmapped":  # of which nobody but people is told
+    elif decision.verdict != "unmapped":  # only reported to operators
         announce(unit, key, decision, None, revision, cause, withdraws)

@@ -1,4 +1,4 @@
-"""What an administrator looks at: definitions to map, what was decided on a person and why, and where dates differ."""
+"""Read-only views for administrators: definitions to map, a person's decisions, and date warnings."""
 
 from typing import Any
 
@@ -10,7 +10,7 @@ from services.competency.schema import DECISIONS
 
 
 async def definitions(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
-    """Return ESR's definitions by name, with what the rules for national names read from each."""
+    """Return ESR's definitions by name, with the CSTF details parsed from each name."""
     found = await store.definitions(connection, vpd)
     told: list[dict[str, Any]] = []
     for one in sorted(found.values(), key=lambda one: (one.competence_name, one.competence_id)):
@@ -31,7 +31,7 @@ async def definitions(connection: AsyncConnection, vpd: str) -> list[dict[str, A
 
 
 async def explain(connection: AsyncConnection, vpd: str, person_id: str) -> list[dict[str, Any]]:
-    """Return what was decided on everything a person has learnt, the newest learning first, and why."""
+    """Return the decisions on a person's training with their reasons, newest first."""
     query = select(DECISIONS.c.decision, DECISIONS.c.answer).where(
         DECISIONS.c.vpd == vpd, DECISIONS.c.person_id == person_id, DECISIONS.c.verdict != "requirement"
     )
@@ -40,7 +40,7 @@ async def explain(connection: AsyncConnection, vpd: str, person_id: str) -> list
 
 
 async def warnings(connection: AsyncConnection, vpd: str, limit: int) -> dict[str, Any]:
-    """Return where ESR and the LMS come to different dates, or the LMS does something unwanted: counts and people."""
+    """Return counts and examples of dates that differ between ESR and the LMS, and of unwanted LMS behaviour."""
     warned = DECISIONS.c.decision["warnings"]
     mine = (DECISIONS.c.vpd == vpd) & DECISIONS.c.verdict.in_(("certification", "mirror"))
     one = select(func.jsonb_array_elements_text(warned).label("said"), DECISIONS.c.person_id, DECISIONS.c.decision)
@@ -55,7 +55,7 @@ async def warnings(connection: AsyncConnection, vpd: str, limit: int) -> dict[st
 
 
 def _said(decision: dict[str, Any]) -> dict[str, Any]:
-    """Return what a decision says, without what it does not."""
+    """Return a decision's non-empty fields, with its file and line."""
     shown = ("source", "verdict", "certification", "competence_id", "competence_name", "achieved_on", "expires_on",
              "due_on", "need", "why", "reason", "warnings")  # fmt: skip
     version = decision["version"]

@@ -1,1 +1,1 @@
-"""What ESR said of each thing sent, and what it has not said yet."""
+"""Tracks ESR's confirmation of each completion sent, and confirmations that are overdue."""

@@ -1,7 +1,7 @@
-"""Until when ESR has to answer a completion file, by the trust's file calendar. No I/O here.
+"""Deadlines for ESR to confirm a completion file, from the trust's file calendar. No I/O.
 
-A file delivered on a UK day is answered by ``calendar.latest`` (UK local time) of the ``answer_days``-th file day after
-it. Nothing is stored: a changed calendar counts at once, for what was sent before too.
+A file delivered on a UK day must be confirmed by ``calendar.latest`` (UK local time) on the ``answer_days``-th file day
+after it. Deadlines are not stored, so a changed calendar also applies to files already sent.
 """
 
 from datetime import UTC, date, datetime, time, timedelta
@@ -11,9 +11,9 @@ from shared.config import WEEKDAYS, FileCalendar
 
 
 def due_at(calendar: FileCalendar, answer_days: int, sent_on: date) -> datetime | None:
-    """Return the moment (UTC) by which what left on a day is to be answered; None when no day has a file.
+    """Return the UTC deadline for a file sent on ``sent_on``, or None if the calendar has no file days.
 
-    A time that the clocks skip in spring is taken as an hour later; of a time that comes twice in autumn the first.
+    A time skipped in spring is taken as an hour later. A time repeated in autumn is the first.
     """
     if not calendar.days:
         return None
@@ -25,7 +25,7 @@ def due_at(calendar: FileCalendar, answer_days: int, sent_on: date) -> datetime 
 
 
 def overdue_upto(calendar: FileCalendar, answer_days: int, now: datetime) -> date | None:
-    """Return the newest day of sending whose answers are overdue at ``now``; older days' are so too."""
+    """Return the latest send date whose confirmations are overdue at ``now``."""
     if not calendar.days:
         return None
     day = now.astimezone(LONDON).date()

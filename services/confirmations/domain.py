@@ -1,8 +1,8 @@
-"""How ESR's answers settle what was sent. No I/O here; nothing depends on the order in which things are heard.
+"""Matches ESR's confirmations to the items sent. No I/O, and the order of arrival does not matter.
 
-An *item* is one record of one completion file. ESR answers a record (``CFD``: reference, place, type, outcome) and a
-file as a whole (``CFH``). An answer to the record itself stands above one to its file; of several, the one in the
-newest confirmation file counts. All rules are told in ``docs/confirmations.md``.
+An *item* is one record of a completion file. ESR confirms a record (``CFD``: reference, position, type, outcome) and a
+whole file (``CFH``). A record confirmation takes precedence over a file confirmation, and the newest confirmation file
+wins. The rules are in ``docs/confirmations.md``.
 """
 
 from collections.abc import Mapping, Sequence
@@ -25,11 +25,11 @@ Key = tuple[str, str, int]
 WITHDRAWAL: Final = "withdrawal"
 
 NOTHING: Final = Version("", 0, 0)
-"""The version of what no line has said."""
+"""The version of an item that no line has confirmed."""
 
 
 class Said(msgspec.Struct, frozen=True, kw_only=True):
-    """What a ``CFD`` has to have to be of use."""
+    """The fields used from a ``CFD`` record."""
 
     echoed_reference: str
     load_status: str
@@ -42,7 +42,7 @@ class Said(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class SaidOfFile(msgspec.Struct, frozen=True, kw_only=True):
-    """What a ``CFH`` has to have to be of use."""
+    """The fields used from a ``CFH`` record."""
 
     confirmed_file: str
     file_status: str
@@ -54,7 +54,7 @@ class SaidOfFile(msgspec.Struct, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """Where an item stands. ``code`` and ``esr_record_id`` are ESR's; ``warning``: loaded, with a remark."""
+    """An item's state. ``code`` and ``esr_record_id`` come from ESR. ``warning`` means loaded with a warning."""
 
     state: State = "open"
     code: str = ""
@@ -64,14 +64,14 @@ class Outcome:
 
 @dataclass(frozen=True, slots=True)
 class Item:
-    """One record of a completion file, with where it stands and the line that said so."""
+    """One record of a completion file, with its outcome and the line that determined it."""
 
     position: int
     change: str = "new"
     outcome: Outcome = Outcome()
     version: Version = NOTHING
     own: bool = False
-    """Whether an answer to the record itself settled it."""
+    """Whether the outcome comes from a confirmation of this record rather than of its file."""
     person_id: str = ""
 
     @property
@@ -82,7 +82,7 @@ class Item:
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """A ``CFD``. ``void``: it stands under a ``CFH`` that says nothing of records."""
+    """A ``CFD`` record. ``void`` means it follows a ``CFH`` whose records must be ignored."""
 
     version: Version
     outcome: Outcome
@@ -94,7 +94,7 @@ class Answer:
 
 @dataclass(frozen=True, slots=True)
 class FileAnswer:
-    """A ``CFH``, and what stands below it. Counts are (loaded, of these with a warning, refused)."""
+    """A ``CFH`` record and the totals of the lines under it. Counts are (loaded, of which warned, refused)."""
 
     version: Version
     status: str
@@ -107,7 +107,7 @@ class FileAnswer:
 
 @dataclass(frozen=True, slots=True)
 class Whole:
-    """What ESR's answers to a file say of each record that has no answer of its own."""
+    """The outcome that a file confirmation implies for records with no confirmation of their own."""
 
     outcome: Outcome
     version: Version
@@ -115,7 +115,7 @@ class Whole:
 
 @dataclass(slots=True)
 class Settled:
-    """What the answers to one reference in one file come to."""
+    """The result of matching the confirmations for one reference in one file."""
 
     items: list[Item] = field(default_factory=list)
     fates: dict[Version, Fate] = field(default_factory=dict)
@@ -123,14 +123,14 @@ class Settled:
 
 
 def outcome_of(said: Said) -> Outcome:
-    """Return what an answer says of its record. Anything but success is a refusal; only a success has an ID."""
+    """Return a record's outcome. Anything but success is a refusal, and only a success has an ID."""
     if said.load_status == "SUCCESS":
         return Outcome("confirmed", said.message_code, said.message_type == "WARNING", said.esr_record_id)
     return Outcome("rejected", said.message_code)
 
 
 def settle(items: Sequence[Item], answers: Sequence[Answer], whole: Whole | None) -> Settled:
-    """Return where the items of one reference in one file stand; ``answers`` are all that repeat it for that file."""
+    """Resolve the items of one reference in one file, given all confirmations of that reference and file."""
     result = Settled()
     matched: dict[int, list[Answer]] = {item.position: [] for item in items}
     for answer in answers:
@@ -145,7 +145,7 @@ def settle(items: Sequence[Item], answers: Sequence[Answer], whole: Whole | None
 
 
 def naming_others(items: Sequence[Item], answers: Sequence[Answer]) -> set[str]:
-    """Return the confirmation files that speak of somebody else under the reference of these items."""
+    """Return the confirmation files that name a different person under these items' reference."""
     return {answer.version.file for answer in answers if not answer.void and not _theirs(items, answer)}
 
 
@@ -169,7 +169,7 @@ def _match(items: Sequence[Item], answer: Answer, matched: Mapping[int, list[Ans
 
 def _settled(item: Item, answers: Sequence[Answer], whole: Whole | None, result: Settled) -> Item:
     if not answers:
-        # What was settled is never open again, even if the profile says otherwise by now.
+        # A resolved item never reopens, even if the profile has changed since.
         return replace(item, outcome=whole.outcome, version=whole.version, own=False) if whole else item
     ordered = sorted(answers, key=lambda one: (one.version.order, one.version.file))
     first = ordered[0]

@@ -1,4 +1,4 @@
-"""Answers and events to stored rows, rows to settled items, changes to events. Either side may come first."""
+"""Message handlers: store confirmations and sent items, match them and publish changes. Either may come first."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -27,15 +27,15 @@ EVENTS_QUEUE: Final = "confirmations.events"
 
 
 class ConfirmationHandlers:
-    """What ``confirmations`` does with messages."""
+    """Message handlers of the ``confirmations`` service."""
 
     def __init__(self, work: Work, details: Mapping[str, Detail] | None = None) -> None:
-        """``details``: which records each trust's confirmations list; every one where it is not said."""
+        """``details`` gives the records that each trust's confirmations list. The default is every record."""
         self._work = work
         self._settler = Settler(work, details or {})
 
     async def on_records(self, messages: Sequence[Message]) -> None:
-        """Store ESR's answers, then settle what they are about."""
+        """Store ESR's confirmations, then match them to items."""
         rows: list[tuple[Table, Row]] = []
         faulty: list[tuple[Message, RecordError]] = []
         for message in messages:
@@ -55,7 +55,7 @@ class ConfirmationHandlers:
         await self._answered(lines)
 
     async def on_events(self, messages: Sequence[Message]) -> None:
-        """Store what was sent, completed or otherwise told, then settle items with answers that came first."""
+        """Store sent items and other events, then match the items to confirmations that arrived first."""
         said = [(events.decode(one.type, one.body), self._told(one)) for one in messages if one.type in events.TYPES]
         sent = [(one, told) for one, told in said if isinstance(one, events.CompletionSent)]
         done = [one for one, _ in said if isinstance(one, events.FileCompleted) and one.cause.stream == CMC]
@@ -71,7 +71,7 @@ class ConfirmationHandlers:
         await self._answered({(one.vpd, one.cause.file): () for one in done})
 
     async def _answered(self, lines: Lines) -> None:
-        """Settle what confirmation files say, in as many transactions as it takes."""
+        """Match the lines of confirmation files, in as many transactions as needed."""
         files: set[FileKey] = set()
         left, first = dict(lines), True
         while left:

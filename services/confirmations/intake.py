@@ -1,6 +1,6 @@
-"""Stores what is heard, each thing once and under its own key, before anything is made of it.
+"""Stores incoming confirmations and items idempotently, before they are matched.
 
-It is committed by itself: whoever settles from then on sees it, so either side of an answer may come first.
+They are committed separately so that any later matching sees them, whichever of the two arrives first.
 """
 
 from collections.abc import Iterable, Sequence
@@ -27,11 +27,11 @@ CMC: Final = "cmc"
 Row = dict[str, Any]
 
 _PAGE: Final = 1000
-"""Rows of one statement: PostgreSQL takes 32,767 values."""
+"""PostgreSQL accepts at most 32,767 parameters in a statement."""
 
 
 def answer_row(record: Record) -> tuple[Table, Row]:
-    """Turn a confirmation record into a row. Raises RecordError for one that can never be of use."""
+    """Convert a confirmation record into a row. Raises RecordError if it is invalid."""
     version = record.version
     row: Row = {
         "vpd": record.message.vpd, "file": version.file, "line": version.line, "file_no": version.file_no,
@@ -62,7 +62,7 @@ def answer_row(record: Record) -> tuple[Table, Row]:
 
 
 async def save_answers(connection: AsyncConnection, rows: Sequence[tuple[Table, Row]]) -> None:
-    """Store answers; a line says the same for ever."""
+    """Store confirmations. A stored line never changes."""
     files = [{name: row[name] for name in ("vpd", "file", "file_no")} | {"prefix": 1} for _, row in rows]
     await insert_new(connection, CMC_FILES, files)
     for table in (ANSWERS, FILE_ANSWERS):
@@ -70,7 +70,7 @@ async def save_answers(connection: AsyncConnection, rows: Sequence[tuple[Table, 
 
 
 async def save_complete(connection: AsyncConnection, said: Sequence[events.FileCompleted]) -> None:
-    """Note that every record of these confirmation files has been handled."""
+    """Record that every line of these confirmation files has been handled."""
     rows = {
         (one.vpd, one.cause.file): {
             "vpd": one.vpd, "file": one.cause.file, "file_no": one.cause.file_no, "prefix": 1, "complete": True
@@ -83,7 +83,7 @@ async def save_complete(connection: AsyncConnection, said: Sequence[events.FileC
 
 
 async def save_items(connection: AsyncConnection, said: Iterable[tuple[events.CompletionSent, datetime]]) -> None:
-    """Store items and count them. ``said``: each with the moment it was told, for senders that do not say their own."""
+    """Store and count items. Each event comes with its publish time, used if it has no ``sent_at``."""
     rows: dict[Key, Row] = {}
     for event, told in said:
         rows.setdefault((event.vpd, event.sent_file, event.position), _item_row(event, told))
@@ -107,7 +107,7 @@ async def save_items(connection: AsyncConnection, said: Iterable[tuple[events.Co
 
 
 async def _new_items(connection: AsyncConnection, rows: Sequence[Row]) -> list[AnyRow[Any]]:
-    """Insert items and return those that were not there."""
+    """Insert items and return the new ones."""
     added: list[AnyRow[Any]] = []
     for start in range(0, len(rows), _PAGE):
         new = insert(ITEMS).values(rows[start : start + _PAGE]).on_conflict_do_nothing()
@@ -139,7 +139,7 @@ def _item_row(event: events.CompletionSent, told: datetime) -> Row:
 
 
 def _number(said: str) -> int:
-    """Return a number of the format; 0 for what is none."""
+    """Parse a numeric field, returning 0 if it is not a number."""
     return int(said) if said.isascii() and said.isdigit() and len(said) <= 9 else 0
 
 

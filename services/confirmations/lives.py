@@ -1,4 +1,4 @@
-"""Stores what is told of completions besides being sent: what the LMS said, why one waits, what ESR shows later."""
+"""Stores a completion's history: the LMS's report, withdrawal, withholding and later differences in ESR."""
 
 from collections.abc import Sequence
 
@@ -12,7 +12,7 @@ from shared import events
 
 
 async def save_lives(connection: AsyncConnection, said: Sequence[events.Event]) -> None:
-    """Store what else is told of completions; of each kind the newest revision stands."""
+    """Store completion events other than sending. The highest revision of each kind wins."""
     completed = [_completed(one) for one in said if isinstance(one, events.CertificationCompleted)]
     withdrawn = [
         _life(one) | {"withdrawn": one.revision, "withdrawn_reason": one.reason}

@@ -13,7 +13,7 @@ FileKey = tuple[str, str]
 
 
 async def sent_files(connection: AsyncConnection, files: Iterable[FileKey]) -> dict[FileKey, int]:
-    """Lock completion files, making rows for new ones; return how many items each is known to have."""
+    """Lock completion files, creating rows for new ones. Return each file's known item count."""
     wanted = sorted(set(files))
     if not wanted:
         return {}

@@ -25,7 +25,7 @@ NAME = "confirmations"
 
 
 def build(context: Context) -> Component:
-    """Put the service together."""
+    """Build the service."""
     trusts = context.config.trusts
     confirmations = ConfirmationHandlers(context.work, details_of(load_profiles(trusts)))
     watch = watch_of(context, trusts)
@@ -56,7 +56,7 @@ def details_of(profiles: dict[str, Profile]) -> dict[str, Detail]:
 
 
 def watch_of(context: Context, trusts: tuple[TrustConfig, ...]) -> Watch:
-    """Return what watches deadlines. An answer has as long to find what it fits as a file has to come to rest."""
+    """Build the deadline monitor. A confirmation has as long to find its item as a file has to become stable."""
     return Watch(context.work, trusts, context.settle_seconds)
 
 

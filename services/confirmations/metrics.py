@@ -1,4 +1,4 @@
-"""Metrics of ``confirmations``: what an alert looks at. See docs/confirmations.md."""
+"""Metrics of ``confirmations`` that alerts use. See docs/confirmations.md."""
 
 from collections.abc import Iterable
 from typing import Final

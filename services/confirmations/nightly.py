@@ -1,4 +1,4 @@
-"""What ``confirmations`` does every night: looks whether ESR has answered what it was to answer by now."""
+"""The nightly task of ``confirmations``: check for overdue confirmations."""
 
 from collections.abc import Mapping
 
@@ -9,12 +9,12 @@ from shared.nights.schedule import Step
 
 
 def answers_due(trust: TrustConfig) -> Step:
-    """Return the step that looks for answers which are due."""
+    """Return the schedule of the check for overdue confirmations."""
     return Step("answers-due", trust.calendar.latest, "each", trust.calendar.days)
 
 
 def duty(watch: Watch) -> Duty:
-    """Return the step with its work: what is overdue is told, and open and overdue are counted, for every file day."""
+    """Return the task that reports overdue items and counts open and overdue ones on every file day."""
 
     async def work(night: Night) -> Mapping[str, int]:
         return await watch.check(night.vpd, night.day)

@@ -1,4 +1,4 @@
-"""What ``confirmations`` holds of one person."""
+"""The personal data that ``confirmations`` stores, for the subject access export."""
 
 from collections.abc import Callable
 from typing import Final
@@ -10,7 +10,7 @@ from shared.person_file import FOR_EVER, WHILE_TRUE, Held, Who, by_person
 
 
 def _by_reference(table: Table) -> Callable[[Who], ColumnElement[bool]]:
-    """Findings name no person, only the reference of what was sent."""
+    """Match rows by the person's references, because findings do not name a person."""
 
     def mine(who: Who) -> ColumnElement[bool]:
         mine = select(ITEMS.c.reference).where(ITEMS.c.vpd == who.vpd, ITEMS.c.person_id == who.person_id)
@@ -20,7 +20,7 @@ def _by_reference(table: Table) -> Callable[[Who], ColumnElement[bool]]:
 
 
 def _answers(who: Who) -> ColumnElement[bool]:
-    """Answers may name a person, and do not always."""
+    """Match confirmations by person ID, or by reference if they do not name a person."""
     unnamed = (ANSWERS.c.person_id == "") & _by_reference(ANSWERS)(who)
     return (ANSWERS.c.vpd == who.vpd) & ((ANSWERS.c.person_id == who.person_id) | unnamed)
 

@@ -1,4 +1,4 @@
-"""The tables of ``confirmations``: items sent, ESR's answers, what did not fit, and the life of each completion."""
+"""The tables of ``confirmations``: items sent, ESR's confirmations, anomalies and completion history."""
 
 from typing import Any, Final
 
@@ -82,7 +82,7 @@ SENT_FILES: Final = Table(
     _number("refused"),
     Index("sent_files_by_day", "vpd", "sent_on", "sent_file"),
 )
-"""A row is the lock under which the items of a file are settled. What is neither confirmed nor refused is open."""
+"""Each row is also the lock for matching that file's items. Items neither confirmed nor refused are open."""
 
 ANSWERS: Final = Table(
     "answers",
@@ -170,7 +170,7 @@ COMPLETIONS: Final = Table(
     _text("withheld_code"),
     Index("completions_by_key", "vpd", "key"),
 )
-"""What was last told of each completion; ``withdrawn`` and ``withheld`` are the revisions at which it was."""
+"""The latest state of each completion. ``withdrawn`` and ``withheld`` hold the revisions of those events."""
 
 DIFFERENCES: Final = Table(
     "differences",

@@ -1,4 +1,4 @@
-"""What others read of ``confirmations``: its tables, counts and items."""
+"""The read interface of ``confirmations``: tables, counts and items."""
 
 from typing import Any, Final
 
@@ -31,7 +31,7 @@ __all__: Final = (
 
 
 def as_item(row: Row[Any]) -> dict[str, Any]:
-    """Return an item as told: what was sent, where it stands, and which line of which file said so."""
+    """Return an item as JSON: what was sent, its state, and the confirmation line that determined it."""
     return {
         "sent": {
             "reference": row.reference, "person_id": row.person_id, "key": row.key,
@@ -48,7 +48,7 @@ def as_item(row: Row[Any]) -> dict[str, Any]:
 
 
 async def attention(connection: AsyncConnection, vpd: str) -> dict[str, int]:
-    """Return what a report tells of answers: how many are awaited, how many overdue, how many odd."""
+    """Return the numbers of open, overdue and unmatched confirmations, for reports."""
     awaited = await open_now(connection, vpd)
     unmatched = await count_unmatched(connection, vpd)
     return {"open": awaited["open"], "overdue": awaited["overdue"], "unmatched": unmatched}
@@ -69,10 +69,10 @@ async def page(
     *,
     overdue: bool = False,
 ) -> tuple[list[dict[str, Any]], str]:
-    """Return a page of items by file and position, and where the next begins (empty: none).
+    """Return a page of items by file and position, and the next cursor (empty after the last page).
 
-    ``asked``: what they are to have in common, of state, sent_file, reference, person_id, key, code and change.
-    ``overdue``: only those that ESR should have answered and that were not sent again since.
+    ``filters`` may hold state, sent_file, reference, person_id, key, code and change. ``overdue`` selects only items
+    that ESR should have confirmed and that have not been resent.
     """
     query = select(ITEMS).where(ITEMS.c.vpd == vpd, *(ITEMS.c[name] == said for name, said in asked.items()))
     if overdue:

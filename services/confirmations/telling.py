@@ -1,4 +1,4 @@
-"""ESR's answers, told again as they stand."""
+"""Republishes the current state of ESR's confirmations."""
 
 from typing import Final
 
@@ -15,7 +15,7 @@ _APART: Final = "\x1f"
 
 
 async def tell_items(unit: Unit, vpd: str, after: str, limit: int) -> str:
-    """Tell how items were answered, by file and position."""
+    """Publish a page of item outcomes, ordered by file and position."""
     key = (ITEMS.c.sent_file, ITEMS.c.position)
     query = select(ITEMS).where(ITEMS.c.vpd == vpd, ITEMS.c.state.in_(("confirmed", "rejected")))
     if after:
@@ -27,7 +27,7 @@ async def tell_items(unit: Unit, vpd: str, after: str, limit: int) -> str:
 
 
 async def tell_files(unit: Unit, vpd: str, after: str, limit: int) -> str:
-    """Tell how whole files were answered, by the line of the answer."""
+    """Publish a page of file confirmations, ordered by file and line."""
     key = (FILE_ANSWERS.c.file, FILE_ANSWERS.c.line)
     query = select(FILE_ANSWERS).where(FILE_ANSWERS.c.vpd == vpd, FILE_ANSWERS.c.known)
     if after:
@@ -39,7 +39,7 @@ async def tell_files(unit: Unit, vpd: str, after: str, limit: int) -> str:
 
 
 async def tell_overdue(unit: Unit, vpd: str, after: str, limit: int) -> str:
-    """Have the watch tell anew which answers are overdue: it tells of each item once."""
+    """Clear the overdue marks so that the monitor, which publishes each item once, publishes them again."""
     late = (ITEMS.c.vpd == vpd) & (ITEMS.c.state == "open") & ITEMS.c.overdue_at.is_not(None)
     await unit.connection.execute(update(ITEMS).where(late).values(overdue_at=None))
     return ""

@@ -1,6 +1,6 @@
-"""Looks at what time brings: answers that are overdue, and answers that still fit nothing. Each is told once.
+"""Polls for overdue confirmations and for confirmations that match nothing, and publishes each once.
 
-Any number of replicas may look at once: a row that one has in hand is passed over by the others.
+Any number of replicas may poll at once, because each skips rows that another has locked.
 """
 
 from collections.abc import Mapping, Sequence
@@ -21,31 +21,31 @@ from shared.db.unit import Unit, Work
 from shared.metrics.registry import Metrics
 
 MOST: Final = 500
-"""Things told in one transaction."""
+"""Events published in one transaction."""
 
 log = structlog.get_logger(__name__)
 
 
 class Watch:
-    """Watches deadlines and findings of every trust."""
+    """Monitors every trust's confirmation deadlines and anomalies."""
 
     def __init__(self, work: Work, trusts: Sequence[TrustConfig], patience: float = 0.0) -> None:
-        """``patience``: seconds before it is told that an answer is odd; what it fits may be on its way."""
+        """``grace_seconds`` delays reporting an anomaly, because the matching item may still be in transit."""
         self._work = work
         self._trusts: Mapping[str, TrustConfig] = {trust.vpd: trust for trust in trusts}
         self._patience = patience
         self._measured: datetime | None = None
 
     async def run(self) -> int:
-        """Tell what is overdue and what fits nothing; return how many were told."""
+        """Publish overdue items and anomalies. Return the number processed."""
         told = await self._overdue(tuple(self._trusts)) + await self._unfit()
         await self._measure()
         return told
 
     async def check(self, vpd: str, day: date) -> Mapping[str, int]:
-        """Tell what is overdue by now, and return how many items due by the end of a day are open and overdue.
+        """Publish overdue items, then count the open and overdue items due by the end of ``day``.
 
-        Harmless to run again, for any day. A trust that is not served has none.
+        Idempotent for any day. The counts are zero for a trust that is not configured.
         """
         trust = self._trusts.get(vpd)
         if trust is None:
@@ -82,7 +82,7 @@ class Watch:
         unit.emit(event, row.sent_file, row.position)
 
     async def _unfit(self) -> int:
-        """Write down what still fits nothing, then tell every finding that stands and was not told."""
+        """Record confirmations that still match nothing, then publish every unresolved, unpublished anomaly."""
         limits = {"patience": self._patience, "most": MOST}
         async with self._work.unit() as unit:
             found = [await unit.connection.execute(statement, limits) for statement in (_UNFIT_HEADS, _UNFIT)]
@@ -118,7 +118,7 @@ async def measure(connection: AsyncConnection, vpd: str, now: datetime, metrics:
 
 
 async def _open_upto(connection: AsyncConnection, vpd: str, upto: date | None) -> dict[str, int]:
-    """Return how many items sent on a day or before are open, and how many of these were told to be overdue."""
+    """Count the open items sent on or before a date, and how many of them were reported overdue."""
     if upto is None:
         return {"open": 0, "overdue": 0}
     mine = and_(ITEMS.c.vpd == vpd, ITEMS.c.state == "open", ITEMS.c.sent_on <= upto)
@@ -136,7 +136,7 @@ def _announce_unmatched(unit: Unit, row: Row[Any]) -> None:
     log.warning("an answer of ESR is odd", vpd=row.vpd, file=row.file, line=row.line, code=row.reason)
 
 
-# Materialized: within a join the planner may choose rows anew for each row, and so more than ``most`` of them.
+# Materialized because, inside a join, the planner may rerun the selection for each row and exceed ``most``.
 _OVERDUE: Final = text(
     "WITH d AS MATERIALIZED (SELECT o.vpd, o.sent_file, o.position "
     "FROM unnest(CAST(:vpd AS text[]), CAST(:upto AS date[])) AS t(vpd, upto) JOIN confirmations.items o "

@@ -1,1 +1,1 @@
-"""The dead-letter store, and what operators do with dead letters."""
+"""The operators' console: web pages, dead letters, notifications and the audit trail."""

@@ -1,4 +1,4 @@
-"""Dead letters, work on them that waits for a decision, and settings."""
+"""The console's own issues: dead letters, bulk operations that await a decision, and invalid settings."""
 
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime
@@ -13,17 +13,17 @@ from shared.config import TrustConfig
 from shared.service.component import Attention, Context
 
 COUNTED: Final = 10_000
-"""Letters of a trust that are counted at most: that there are more changes nothing about what to do."""
+"""The count of a trust's dead letters stops here, because a higher number would not change what to do."""
 
 
 Faults = Callable[[], Mapping[str, Sequence[str]]]
-"""Says what is wrong with settings, by trust."""
+"""Returns the errors in the settings, by trust."""
 
 
 def matters_with(faults: Faults, unserved: Callable[[], Sequence[Matter]] = tuple) -> Attention:
-    """Return the console's check, which includes the configuration: every service sees the same of that.
+    """Return the console's issue check, which also covers the settings that all services share.
 
-    Its result includes ``unserved``, whichever trusts are asked about.
+    Its result always includes ``unserved``, whichever trusts are requested.
     """
 
     async def check(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:

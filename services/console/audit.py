@@ -1,4 +1,4 @@
-"""Who did what to dead letters, when and why: written with the deed, never changed, without values of records."""
+"""The audit of actions on dead letters: append-only, written in the action's transaction, without record values."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -16,7 +16,7 @@ from shared.service.request_context import get_display_name
 
 @dataclass(frozen=True, slots=True)
 class Deed:
-    """What somebody did. ``operation`` 0: on its own. ``before`` and ``after`` hold no values of records."""
+    """An operator's action. ``operation`` is 0 outside a bulk operation. No field contains record values."""
 
     who: str
     action: str
@@ -28,7 +28,7 @@ class Deed:
 
 
 async def write(connection: AsyncConnection, vpd: str, moment: datetime, deeds: Sequence[tuple[str, Deed]]) -> None:
-    """Write down deeds, each with the letter it was done to; an empty letter is an operation as a whole."""
+    """Store actions, each with its dead letter's id. An empty id means a bulk operation as a whole."""
     if deeds:
         about = {
             "letter": [letter for letter, _ in deeds],
@@ -47,7 +47,7 @@ async def write(connection: AsyncConnection, vpd: str, moment: datetime, deeds: 
 async def read(
     connection: AsyncConnection, vpd: str, *, letter: str = "", operation: int = 0, after: int = 0, limit: int = 100
 ) -> list[dict[str, Any]]:
-    """Return deeds of a trust, of one letter or of one operation, oldest first, those after number ``after``."""
+    """Return the actions of a trust, a dead letter or an operation, oldest first, after number ``after``."""
     query = select(ACTIONS).where(ACTIONS.c.vpd == vpd, ACTIONS.c.id > after)
     if letter:
         query = query.where(ACTIONS.c.letter == letter)

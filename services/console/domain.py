@@ -1,12 +1,12 @@
-"""The life of a dead letter, and of an operation upon many. No I/O here.
+"""The life cycles of a dead letter and of a bulk operation. No I/O here.
 
-A letter is *open* until an operator replays or discards it. A replayed one comes back open when it fails again, and is
-*resolved* when its line gets a settled fate. Each return is told apart by the number of replays it has been through,
-so that a letter delivered twice is stored once. A discarded one can be opened again.
+A dead letter is *open* until an operator replays or discards it. A replayed one reopens if it fails again, and is
+*resolved* when its line gets a final outcome. Each failure is identified by its replay count, so a dead letter that is
+delivered twice is stored once. A discarded one can be reopened.
 
-An operation is a plan for many letters, and its run. It is *collecting* until it holds every letter that was asked for,
-*proposed* while it is too large for one person alone, *planned* when it may start, then *running*. An operator may
-*pause* it; it *halts* by itself when more fails than is allowed; *stopped* and *done* are its ends.
+A bulk operation is *collecting* until it has every selected dead letter, *proposed* while it needs a second person's
+approval, *planned* when it may start, and then *running*. An operator can *pause* it, and it *halts* automatically when
+too many records fail. It ends as *stopped* or *done*.
 """
 
 from dataclasses import dataclass
@@ -26,14 +26,14 @@ ALIVE: Final = ("collecting", "proposed", "planned", "running", "paused", "halte
 
 
 class DeadLetterError(DecisionError):
-    """What an operator asked for cannot be done with this dead letter."""
+    """The requested action is not possible for this dead letter."""
 
     code = "DEAD_LETTER"
 
 
 @dataclass(frozen=True, slots=True)
 class Letter:
-    """A dead letter as stored. ``hold_until``: it is not to be replayed before."""
+    """A stored dead letter. It must not be replayed before ``hold_until``."""
 
     id: str
     state: LetterState
@@ -70,7 +70,7 @@ def check_edit(letter: Letter) -> None:
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """What decides whether an operation may go on. ``who`` made the plan."""
+    """The state of a bulk replay or discard. ``who`` created it."""
 
     id: int
     kind: Kind
@@ -81,17 +81,17 @@ class Operation:
 
 
 def large(kind: Kind, total: int, *, replays_alone: int, discards_alone: int) -> bool:
-    """Whether so many letters are more than one person may decide about alone."""
+    """Whether this many dead letters need a second person's approval."""
     return total > (replays_alone if kind == "replay" else discards_alone)
 
 
 def same_person(one: str, other: str) -> bool:
-    """Whether two names are one person's; blanks and capitals make nobody another person."""
+    """Whether two names are the same, ignoring case and spacing."""
     return " ".join(one.split()).casefold() == " ".join(other.split()).casefold()
 
 
 def check_approve(operation: Operation, who: str) -> None:
-    """Raise DeadLetterError unless ``who`` may approve: never whoever proposed it."""
+    """Raise DeadLetterError unless ``who`` may approve, which the proposer may not."""
     _only(operation, "approved", "proposed")
     if same_person(operation.who, who):
         raise DeadLetterError(
@@ -109,7 +109,7 @@ def check_start(operation: Operation) -> None:
 
 
 def check_pause(operation: Operation) -> None:
-    """Raise DeadLetterError unless the operation runs."""
+    """Raise DeadLetterError unless the operation is running."""
     _only(operation, "paused", "running")
 
 
@@ -124,7 +124,7 @@ def check_stop(operation: Operation) -> None:
 
 
 def check_reverse(operation: Operation) -> None:
-    """Raise DeadLetterError unless this is a discard that has ended: a replay cannot be taken back."""
+    """Raise DeadLetterError unless this is a finished discard. A replay cannot be undone."""
     if operation.kind != "discard":
         raise DeadLetterError(f"operation {operation.id} is a replay; what was sent cannot be taken back")
     _only(operation, "undone", "done", "stopped")
@@ -138,10 +138,10 @@ def _only(operation: Operation, verb: str, *states: OperationState) -> None:
 
 
 def too_many_failed(*, failed: int, told: int, waiting: int, forgiven: int, allowed_percent: int, canary: int) -> bool:
-    """Whether a run has to halt: more of those whose end is known (``told``) failed than is allowed.
+    """Whether more of a run's finished records have failed than is allowed.
 
-    Judged once ``canary`` letters are known, or all that were sent, so that the first failure of many does not decide
-    alone. Failures before an operator resumed the run are forgiven.
+    This is decided only once ``canary`` records have finished, or all that were sent, so that one early failure does
+    not halt a large run. Failures from before an operator resumed the run are not counted.
     """
     known, counted = told - forgiven, failed - forgiven
     if known < canary and waiting:
@@ -150,10 +150,10 @@ def too_many_failed(*, failed: int, told: int, waiting: int, forgiven: int, allo
 
 
 def next_stage(stage: str, place: int, stage_end: int, total: int, canary: int) -> tuple[str, int]:
-    """Return the stage after one that ended well, and the place at which it ends.
+    """Return the stage that follows a successful one, and the position at which it ends.
 
-    A ramp doubles: after a canary of 5 it goes to 15, 35, 75 and so on. Beyond a tenth of the whole, or a thousand
-    letters, the rest goes at once, under the rate limit.
+    Each ramp stage doubles: after a canary of 5 it goes to 15, 35, 75 and so on. Beyond a tenth of the total, or a
+    thousand records, the rest is sent in one stage, under the rate limit.
     """
     step = 2 * max(stage_end, canary, 1)
     end = place + step

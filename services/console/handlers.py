@@ -1,4 +1,4 @@
-"""Empties every queue's dead letters into the store, and closes cases whose line succeeded after all."""
+"""Stores every queue's dead letters, and resolves those whose line later succeeded."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -19,23 +19,23 @@ from shared.messaging.topology import OUTCOMES
 OUTCOMES_QUEUE = "console.outcomes"
 
 CLOSING_WAIT: Final = 0.5
-"""Seconds in which outcomes are gathered: of nearly all of them no letter speaks."""
+"""How long outcomes are batched. Nearly all of them concern no dead letter."""
 
 RUN_WAIT: Final = 0.02
-"""The same while letters are being replayed: a run goes on when it is known what became of the last ones."""
+"""The same during a bulk replay, which waits for the outcomes of the last records before it continues."""
 
 log = structlog.get_logger(__name__)
 
 
 class ConsoleHandlers:
-    """What ``console`` does with messages."""
+    """The message handlers of ``console``."""
 
     def __init__(self, work: Work, schemas: Schemas | None = None) -> None:
         self._work = work
         self._schemas = schemas or Schemas()
 
     async def on_dead_letters(self, messages: Sequence[Message]) -> None:
-        """Store dead letters. For one whose owner never spoke, tell its line's fate in the owner's place."""
+        """Store dead letters. For those that the broker dead-lettered, publish the outcome on the owner's behalf."""
         letters = [one if one.message_id else _named(one) for one in messages]
         async with self._work.unit() as unit:
             await keep(unit.connection, letters, self._work.clock.now(), self._schemas)
@@ -44,9 +44,9 @@ class ConsoleHandlers:
                     unit.messages.append(_fate_in_place_of_the_owner(letter, unit.timestamp))
 
     async def on_outcomes(self, messages: Sequence[Message]) -> None:
-        """Close cases whose lines are settled now, or at least wait by themselves after a replay.
+        """Resolve dead letters whose lines now have a final outcome, or are parked after a replay.
 
-        Fates of lines that failed are kept here, so that an old word that comes late closes nothing.
+        The outcomes of failed lines are stored here, so that a stale outcome arriving late resolves nothing.
         """
         said = [outcomes.decode(message.body) for message in messages]
         ranges = [((one.vpd, one.file), span) for one in said for span in one.ranges]
@@ -63,12 +63,12 @@ class ConsoleHandlers:
                 await store.resolve(connection, closed, self._work.clock.now())
 
     async def describe(self) -> int:
-        """Describe letters that an earlier release stored; return how many."""
+        """Fill in the search columns of dead letters that an earlier release stored; return how many."""
         async with self._work.engine.begin() as connection:
             return await store.describe_some(connection, self._schemas)
 
     async def give_up(self, message: Message, queue: str, error: Exception) -> None:
-        """Nothing may be lost here: what cannot be stored stays in its queue, and the process stops with the reason."""
+        """Stop the process and leave the message in its queue, because a dead letter must never be lost."""
         log.error("dead letter cannot be stored", queue=queue, message_id=message.message_id)
         raise error
 
@@ -78,7 +78,7 @@ def _named(message: Message) -> Message:
 
 
 def _closes(row: store.AnyRow, news: set[tuple[FileKey, LineFate]]) -> bool:
-    """Whether a fate closes a case: what is settled does for good; what is parked must be news, after a replay."""
+    """Whether an outcome resolves a dead letter: a final one always does, a parked one only if new after a replay."""
     fate = _fate(row)
     if row.state == "discarded":
         return False

@@ -1,8 +1,7 @@
-"""By what a dead letter can be found without being read: keyed hashes of staff numbers and of the record's own key.
+"""Keyed hashes of staff numbers and record keys, by which a dead letter is found without reading it.
 
-The key is random and each trust's own, so that equal hashes tell nothing across trusts, and a list of letters that
-leaves the database cannot be searched by trying numbers. Whoever may read the whole database needs no hash: the record
-itself is kept beside it.
+Each trust has its own random key, so equal hashes reveal nothing across trusts, and an exported list cannot be searched
+by trying numbers. Someone who can read the whole database needs no hash, because the record is stored beside it.
 """
 
 import hashlib
@@ -26,30 +25,30 @@ _OF_THE_LMS: Final = {
     "certification": ("user_idnumber", "certification_idnumber", "completed_at"),
     "non_staff": ("reference",),
 }
-"""What tells apart two rows of the LMS's files; ESR's records have their keys in the profile."""
+"""The key columns of rows in the LMS's files. The keys of ESR's records are in the profile."""
 
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """What is kept of a letter for searching. ``subject`` is empty for what is no record."""
+    """The hashes stored with a dead letter. ``subject`` is empty if the message is not a record."""
 
     staff: tuple[str, ...]
     subject: str
 
 
 def new_key() -> bytes:
-    """Return a key for one trust."""
+    """Return a new key for one trust."""
     return secrets.token_bytes(KEY_BYTES)
 
 
 def staff_hash(key: bytes, vpd: str, number: str) -> str:
-    """Return the hash under which a staff number is kept. ``<trust>-`` before it, blanks and capitals do not matter."""
+    """Hash a staff number, ignoring a ``<trust>-`` prefix, surrounding spaces and case."""
     said = number.strip().casefold().removeprefix(f"{vpd}-")
     return hashlib.blake2b(f"staff\x1f{said}".encode(), key=key, digest_size=16).hexdigest()
 
 
 def identify(key: bytes, message: Message, own_key: tuple[str, ...] = ()) -> Identity:
-    """Return what a letter is found by; ``own_key`` names the columns that make the record's key, if it has any."""
+    """Return a message's search hashes; ``own_key`` names the record's key columns, if it has any."""
     try:
         body = msgspec.json.decode(message.body)
     except msgspec.DecodeError:

@@ -1,4 +1,4 @@
-"""What operators may do alone, and how fast replays go: settings of the process, ``ESRBRIDGE_DEAD_...``."""
+"""Approval thresholds and rate limits for dead letters: the process settings ``ESRBRIDGE_DEAD_...``."""
 
 from pydantic import Field
 from pydantic_settings import BaseSettings, SettingsConfigDict
@@ -14,14 +14,14 @@ class Limits(BaseSettings):
     discards_alone: int = Field(default=10, ge=1)
     """A discard of more letters than this needs a second person."""
     canary: int = Field(default=5, ge=1, le=100)
-    """Letters that are sent first, and whose end is awaited."""
+    """How many records are sent first, before waiting for their outcomes."""
     per_second: int = Field(default=50, ge=1, le=10_000)
-    """Letters that a run sends in a second at most."""
+    """Maximum records that a run sends per second."""
     allowed_percent: int = Field(default=10, ge=0, le=100)
-    """A run halts when more of the letters whose end is known failed again."""
+    """A run halts when more than this share of its finished records failed again."""
     in_flight: int = Field(default=500, ge=1)
-    """Letters of a run that may be sent without their end being known: a slow neighbour is not flooded."""
+    """Maximum records of a run that await an outcome, so that a slow service is not flooded."""
     quiet_seconds: int = Field(default=60, ge=1)
-    """A letter that no line caused is taken to have succeeded when it has not come back for so long."""
+    """A message without a source line counts as successful if it has not failed again after this long."""
     alarm_hours: float = Field(default=24, gt=0)
     """An open letter that is older than this, and not held, raises the alarm."""

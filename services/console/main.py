@@ -36,7 +36,7 @@ NAME = "console"
 
 
 def build(context: Context) -> Component:
-    """Put the service together: one consumer for the dead letters of every queue."""
+    """Build the service, with one consumer for the dead letters of each queue."""
     schemas, limits = Schemas(context.config), Limits()
     client = create_peer_client(context)
     matters = attention.matters_with(context.faults, partial(attention.list_unserved_matters, context))
@@ -81,7 +81,7 @@ def build(context: Context) -> Component:
 
 
 def _until_done(work: Callable[[], Awaitable[bool]]) -> Callable[[], Awaitable[int]]:
-    """Return a job that does ``work`` until nothing is left of it, and then nothing more."""
+    """Return a task that repeats ``step`` until it reports that it is done."""
     done = False
 
     async def run() -> int:

@@ -1,4 +1,4 @@
-"""API of ``console``: the file of one person, put together from all services."""
+"""The route that exports everything that all services store about one person."""
 
 from typing import Any
 

@@ -1,6 +1,6 @@
-"""The file of one person, put together: what every service holds of them, and the dead letters about them.
+"""Assembles the subject access export: every service's data about a person, and their dead letters.
 
-It is whole or it is not made: a service that cannot be asked is an error, never a gap.
+The export is never partial: an unavailable service is an error.
 """
 
 import asyncio
@@ -23,7 +23,7 @@ from shared.db.unit import Work
 from shared.person_file import FOR_EVER
 
 SERVICES: Final = ("people", "competency", "outbound", "confirmations", "ingest")
-"""Services that are asked, in the order in which the file tells of them."""
+"""The services to query, in the order in which they appear in the export."""
 
 NOT_INCLUDED: Final = (
     "Raw files of ESR and the LMS. They are deleted after archive_days of the settings, and not searched.",
@@ -37,13 +37,13 @@ NOT_INCLUDED: Final = (
 
 Section = dict[str, Any]
 Ask = Callable[[str], Awaitable[list[Section]]]
-"""Returns what a service holds of the person."""
+"""Returns one service's data about the person."""
 
 
 async def whole(ask: Ask, reader: Reader, clock: Clock, vpd: str, person_id: str) -> dict[str, Any]:
-    """Return a person's file: ``vpd``, ``person_id``, ``made_at``, ``services`` and ``not_included``.
+    """Return the export: ``vpd``, ``person_id``, ``made_at``, ``services`` and ``not_included``.
 
-    Raises what ``ask`` raises where a service cannot be asked.
+    Exceptions from ``fetch`` propagate.
     """
     told = await asyncio.gather(*(ask(service) for service in SERVICES))
     parts = dict(zip(SERVICES, told, strict=True))
@@ -62,7 +62,7 @@ async def whole(ask: Ask, reader: Reader, clock: Clock, vpd: str, person_id: str
 async def handed_out(
     work: Work, reader: Reader, ask: Ask, vpd: str, person_id: str, who: str, why: str
 ) -> dict[str, Any]:
-    """Return a person's file after writing down who asked for it and why. Raises what ``ask`` raises."""
+    """Return the export, and record who requested it and why. Exceptions from ``fetch`` propagate."""
     async with work.engine.begin() as connection:
         subject = staff_hash(await store.staff_key(connection, vpd), vpd, person_id)
     file = await whole(ask, reader, work.clock, vpd, person_id)
@@ -73,14 +73,14 @@ async def handed_out(
 
 
 def numbers_of(said: Sequence[Section]) -> set[str]:
-    """Return the staff numbers under which the person is known, besides the person ID."""
+    """Return the person's staff numbers other than the person ID."""
     rows = (row for one in said if one["name"] == "facts" for row in one["rows"])
     values = (row["data"].get(name) for row in rows for name in NUMBERS if isinstance(row.get("data"), Mapping))
     return {value for value in values if isinstance(value, str) and value.strip()}
 
 
 async def letters_about(connection: AsyncConnection, vpd: str, numbers: set[str]) -> list[Section]:
-    """Return dead letters in which any of these staff numbers stands: as received, and each edit."""
+    """Return the dead letters that contain any of these staff numbers, as received and after each edit."""
     key = await store.known_staff_key(connection, vpd)
     hashes = sorted({staff_hash(key, vpd, one) for one in numbers})
     about = select(STAFF.c.letter).where(STAFF.c.vpd == vpd, STAFF.c.hash.in_(hashes))
@@ -100,7 +100,7 @@ async def letters_about(connection: AsyncConnection, vpd: str, numbers: set[str]
 
 
 def flat(row: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, str]]:
-    """Yield the values of a row, each with the path to it: what is empty is left out."""
+    """Yield a row's non-empty values, each with its path."""
     for name, value in row.items():
         here = f"{path}.{name}" if path else name
         if isinstance(value, Mapping):
@@ -112,7 +112,7 @@ def flat(row: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, str]]:
 
 
 def rows_of(file: Mapping[str, Any]) -> Iterator[tuple[str, str, int, str, str]]:
-    """Yield every value of a file as service, part, number of the row, name and value."""
+    """Yield every value of an export as service, section, row number, name and value."""
     for service in file["services"]:
         for section in service["sections"]:
             for number, row in enumerate(section["rows"], 1):
@@ -121,7 +121,7 @@ def rows_of(file: Mapping[str, Any]) -> Iterator[tuple[str, str, int, str, str]]
 
 
 def counted(file: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Return the file without any value: of each part how many rows, and which names of values stand in them."""
+    """Return the export without values: each section's row count and field names."""
     return [
         {
             "service": service["service"],
@@ -141,7 +141,7 @@ def counted(file: Mapping[str, Any]) -> list[dict[str, Any]]:
 
 
 def name_of(file: Mapping[str, Any], kind: str, today: datetime) -> str:
-    """Return a name for a download that tells nothing about the person."""
+    """Return a download name that reveals nothing about the person."""
     return f"person-{file['vpd']}-{today:%Y%m%d-%H%M%S}.{kind}"
 
 

@@ -1,4 +1,4 @@
-"""API of ``console``: having every service tell again what it knows of a trust."""
+"""The routes that make every service republish a trust's state."""
 
 from collections.abc import Awaitable, Callable
 
@@ -19,16 +19,16 @@ def make_retelling_router(client: ServiceClient) -> APIRouter:
 
     @handle(router, contract.GET_FULL_RESYNC)
     async def standing(vpd: Vpd) -> contract.ResyncStatus:
-        """What each service has still to tell again."""
+        """List what each service still has to republish."""
         return await _call_all_services(vpd, lambda service: client.call(common.GET_RESYNC.on(service).at(vpd)))
 
     @handle(router, contract.START_FULL_RESYNC)
     async def ask(vpd: Vpd, said: Reason) -> contract.ResyncStatus:
-        """Bring a trust to the state that its facts imply, whatever the broker forgot.
+        """Bring a trust to the state that its facts imply, after the broker has lost messages.
 
-        Every service tells again what it knows, and the records of files that do not add up are sent again. Nothing is
-        done twice in ESR or the LMS. 503 when a service does not answer; the others have begun then, and asking again
-        does no harm.
+        Every service republishes its state, and the records of incomplete files are sent again. Nothing is done twice
+        in ESR or the LMS. 503 if a service is unavailable; the others have started then, and it is safe to repeat the
+        request.
         """
         start = common.START_RESYNC.at(vpd)
         return await _call_all_services(vpd, lambda service: client.call(start.on(service), who=said.who, why=said.why))

@@ -1,4 +1,4 @@
-"""The tables of ``console``: dead letters, their edits, who did what, and operations upon many of them."""
+"""The tables of ``console``: dead letters, their edits, the audit trail and bulk operations."""
 
 from typing import Final
 
@@ -31,9 +31,9 @@ OUTBOX: Final = tables.outbox(METADATA)
 LINE_FATES: Final = tables.line_fates(METADATA)
 
 BESIDE: Final = ("assignee", "hold_until")
-"""Columns that stand in indexes, so that letters which are assigned or held are passed over without being read."""
+"""Columns included in indexes, so that assigned or held dead letters are skipped without being read."""
 BESIDE_SOME: Final = ("cause", "first_at", "hold_until")
-"""The same of the letters of one assignee or ticket."""
+"""The same for the indexes by assignee and by ticket."""
 
 LETTERS: Final = Table(
     "dead_letters",
@@ -106,7 +106,7 @@ STAFF: Final = Table(
     Column("hash", Text, primary_key=True),
     Column("letter", Text, primary_key=True),
 )
-"""By which staff numbers a letter is found. Under row security no index is used for the containment of arrays."""
+"""The staff numbers of each dead letter. Under row-level security, array containment cannot use an index."""
 
 EDITS: Final = Table(
     "edits",

@@ -1,4 +1,4 @@
-"""Dead letters in the database: kept, found, changed, closed."""
+"""Stores, finds, updates and resolves dead letters."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
@@ -26,12 +26,12 @@ _UNPACK: Final = msgspec.msgpack.Decoder(Message)
 
 
 def cause_of(code: str, queue: str, type_: str) -> str:
-    """Return what letters are grouped by: why, where, and what."""
+    """Return the key by which dead letters are grouped."""
     return f"{code}:{queue}:{type_}"
 
 
 async def staff_key(connection: AsyncConnection, vpd: str) -> bytes:
-    """Return a trust's key of staff numbers, made the first time it is asked for."""
+    """Return a trust's key for hashing staff numbers, creating it on first use."""
     found = await connection.scalar(select(KEYS.c.key).where(KEYS.c.vpd == vpd))
     if found is None:
         await connection.execute(upsert(KEYS).values(vpd=vpd, key=new_key()).on_conflict_do_nothing())
@@ -40,12 +40,12 @@ async def staff_key(connection: AsyncConnection, vpd: str) -> bytes:
 
 
 async def known_staff_key(connection: AsyncConnection, vpd: str) -> bytes:
-    """Return a trust's key where it has one: for connections that only read. A trust without one has no letters."""
+    """Return a trust's key on a read-only connection. A trust without one has no dead letters."""
     return bytes(await connection.scalar(select(KEYS.c.key).where(KEYS.c.vpd == vpd)) or b"\0")
 
 
 async def find(connection: AsyncConnection, vpd: str, letter: str, *, lock: bool = False) -> AnyRow | None:
-    """Return one dead letter, locked for a change when asked."""
+    """Return one dead letter, optionally locked for update."""
     query = select(LETTERS).where(LETTERS.c.vpd == vpd, LETTERS.c.id == letter)
     return (await connection.execute(query.with_for_update() if lock else query)).first()
 
@@ -53,16 +53,16 @@ async def find(connection: AsyncConnection, vpd: str, letter: str, *, lock: bool
 async def locked(
     connection: AsyncConnection, vpd: str, letters: Iterable[str], columns: Sequence[Column[Any]] = tuple(LETTERS.c)
 ) -> dict[str, AnyRow]:
-    """Return letters by id, or what these columns say of them, locked in the order of their ids, as everywhere."""
+    """Lock dead letters in id order, as everywhere, and return the given columns by id."""
     given = func.unnest(cast(sorted(letters), ARRAY(Text))).table_valued("id").render_derived(name="given")
     each = select(*columns).where(LETTERS.c.vpd == vpd, LETTERS.c.id == given.c.id).with_for_update().lateral("each")
     return {row.id: row for row in await connection.execute(select(each).select_from(given.join(each, true())))}
 
 
 async def starting_with(connection: AsyncConnection, vpd: str, letter: str) -> Sequence[AnyRow]:
-    """Return the dead letter of a trust with this id, or those whose id begins so; two at most.
+    """Return the dead letter with this id, or up to two whose id starts with it.
 
-    They are the next ones from there on. Under row security no index is used for a pattern.
+    This is a range scan, because under row-level security a LIKE pattern cannot use an index.
     """
     query = select(LETTERS).where(LETTERS.c.vpd == vpd, LETTERS.c.id >= letter).order_by(LETTERS.c.id).limit(2)
     found = [row for row in await connection.execute(query) if row.id.startswith(letter)]
@@ -85,7 +85,7 @@ async def count_by_code(connection: AsyncConnection, vpd: str) -> dict[str, int]
 
 
 def these(vpd: str, letters: Iterable[str]) -> TextClause:
-    """Return the condition that a letter is one of these, for a statement about letters alone."""
+    """Return a condition that matches these dead letters, for statements on that table alone."""
     return _THESE.bindparams(vpd=vpd, letters=list(letters))
 
 
@@ -101,9 +101,9 @@ async def set_edited(
     found: Identity,
     **edit: Any,  # noqa: ANN401 - columns of the edit
 ) -> None:
-    """Keep an operator's version of the body beside the original and all earlier versions.
+    """Store an edited body beside the original and all earlier edits.
 
-    The letter is found by what it says now and by what it said before.
+    The dead letter can then be found by both its old and its new staff numbers.
     """
     await connection.execute(insert(EDITS).values(vpd=row.vpd, letter=row.id, number=row.edits + 1, body=body, **edit))
     await find_by(connection, [(row.vpd, one, row.id) for one in found.staff])
@@ -121,9 +121,9 @@ async def edits(connection: AsyncConnection, vpd: str, letter: str) -> Sequence[
 async def concerned(
     connection: AsyncConnection, said: Sequence[tuple[FileKey, tuple[int, int, int, int]]]
 ) -> Sequence[AnyRow]:
-    """Return, locked, the letters about whose lines ranges of fates speak: ``vpd, id, file, line, state, fate``.
+    """Lock and return the dead letters whose lines are in these outcome ranges, except finally resolved ones.
 
-    Those that are closed for good are left out.
+    Rows have ``vpd``, ``id``, ``file``, ``line``, ``state`` and ``fate``.
     """
     ranges = [one for _, one in said]
     found = await connection.execute(
@@ -145,7 +145,7 @@ async def concerned(
 
 
 async def resolve(connection: AsyncConnection, settled: Sequence[tuple[str, str, LineFate]], moment: datetime) -> None:
-    """Close cases whose line got a fate: ``(trust, letter, fate)``, all locked by the caller."""
+    """Resolve dead letters, given as ``(trust, id, outcome)``. The caller holds their locks."""
     alike = defaultdict(list)
     for vpd, letter, fate in settled:
         alike[vpd, fate.fate.group].append(letter)
@@ -156,7 +156,7 @@ async def resolve(connection: AsyncConnection, settled: Sequence[tuple[str, str,
 
 
 async def describe_some(connection: AsyncConnection, schemas: Schemas, limit: int = 200) -> int:
-    """Describe letters that an earlier release stored without a cause; return how many."""
+    """Fill in the cause of dead letters that an earlier release stored without one; return how many."""
     rows = (await connection.execute(_UNDESCRIBED, {"rows": limit})).all()
     for row in rows:
         message = message_of(row)
@@ -169,7 +169,7 @@ async def describe_some(connection: AsyncConnection, schemas: Schemas, limit: in
 
 
 async def find_by(connection: AsyncConnection, hashes: Sequence[tuple[str, str, str]]) -> None:
-    """Let letters be found by hashes of staff numbers: ``(trust, hash, letter)``."""
+    """Index dead letters by staff number hash, given as ``(trust, hash, id)``."""
     if hashes:
         vpds, values, letters = (list(column) for column in zip(*sorted(hashes), strict=True))
         await connection.execute(_FIND_BY, {"vpd": vpds, "hash": values, "letter": letters})
@@ -181,7 +181,7 @@ def original_of(row: AnyRow) -> Message:
 
 
 def message_of(row: AnyRow) -> Message:
-    """Return the message of a letter, with the operator's body where there is one."""
+    """Return a dead letter's message, with the edited body if there is one."""
     message = original_of(row)
     return msgspec.structs.replace(message, body=row.edited) if row.edited is not None else message
 
@@ -190,7 +190,7 @@ _FIND_BY: Final = build_bulk_insert(STAFF, ("vpd", "hash", "letter"), on_conflic
 
 _UNSETTLED: Final = "(d.state <> 'resolved' OR d.outcome = 'parked')"
 
-# A planner takes any range of lines for a ninth of the file and would rather read every letter: it is not asked.
+# The planner estimates any line range as a ninth of the file and would scan every dead letter, so force the lookup.
 _CONCERNED: Final = text(
     "SELECT d.vpd, d.id, t.fate, t.revision "
     "FROM unnest(CAST(:vpd AS text[]), CAST(:file AS text[]), CAST(:first AS int[]), CAST(:last AS int[]), "
@@ -206,8 +206,8 @@ _LOCKED: Final = text(
     f"WHERE {_UNSETTLED} ORDER BY d.vpd, d.id FOR UPDATE OF d"
 )
 
-# Rows by their place, each found by itself. For thousands of letters a planner would rather read all that a trust has,
-# and for the next thousands again. Rows keep their place while the letter is locked: nobody changes them without that.
+# Look up each row's ctid individually. For thousands of ids the planner would scan all of the trust's rows, again for
+# each batch. A ctid is stable while the dead letter is locked, because nothing changes the row without that lock.
 _EACH: Final = (
     "{0}.ctid = ANY(ARRAY(SELECT e.ctid FROM unnest(CAST(:letters AS text[])) AS t(letter) "
     "CROSS JOIN LATERAL (SELECT ctid FROM {0} WHERE vpd = :vpd AND {1} OFFSET 0) AS e))"

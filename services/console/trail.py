@@ -1,6 +1,6 @@
 """A trust's audit trail as one list: actions on dead letters and plans, and all other actions and views.
 
-Both tables are added to only; the database refuses anything else. No values of records stand in either.
+Both tables are append-only, which the database enforces. Neither contains record values.
 """
 
 from collections.abc import AsyncIterator, Sequence
@@ -25,7 +25,7 @@ STRETCH: Final = 1_000
 
 @dataclass(frozen=True, slots=True)
 class Asked:
-    """Filters; what is empty filters nothing. ``until`` is the first moment that is too late."""
+    """Filters for the audit trail. Empty ones match everything, and ``until`` is exclusive."""
 
     who: str = ""
     deed: str = ""
@@ -37,19 +37,19 @@ class Asked:
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Where in the trail a page ends."""
+    """The position at which a page of the trail ends."""
 
     at: datetime
     source: Source
     number: int
 
     def __str__(self) -> str:
-        """Return it as an address carries it."""
+        """Format the cursor for a URL."""
         return f"{self.at.isoformat()}~{self.source}~{self.number}"
 
     @classmethod
     def of(cls, said: str) -> "Place | None":
-        """Return the place that an address names; None when it names none."""
+        """Parse a cursor from a URL; return None if it is invalid."""
         parts = said.split("~")
         try:
             at, source, number = datetime.fromisoformat(parts[0]), parts[1], int(parts[2])
@@ -80,7 +80,7 @@ async def read(
 
 
 async def everything(reader: Reader, vpd: str, asked: Asked) -> AsyncIterator[Sequence[dict[str, Any]]]:
-    """Yield the whole trail in stretches, each read on its own, so that nobody waits for a slow download."""
+    """Yield the whole trail in pages, each in its own transaction, so that a slow download blocks nothing."""
     before: Place | None = None
     while True:
         async with reader.trust(vpd) as connection:
@@ -92,7 +92,7 @@ async def everything(reader: Reader, vpd: str, asked: Asked) -> AsyncIterator[Se
 
 
 def place_of(row: dict[str, Any]) -> Place:
-    """Return the place of a row."""
+    """Return the cursor of a row."""
     return Place(row["at"], row["source"], row["number"])
 
 

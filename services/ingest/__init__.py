@@ -1,1 +1,1 @@
-"""The door: files, their validity, order and accounting; one message per record."""
+"""Receives, validates, orders and accounts for files, and publishes one message per record."""

@@ -1,4 +1,4 @@
-"""The account of one file, and of one of its lines, as operators see it."""
+"""The status of a file and of its lines, as shown to operators."""
 
 from typing import Any
 
@@ -12,7 +12,7 @@ from shared.db.ledger import Ledger
 
 
 async def detail(connection: AsyncConnection, vpd: str, name: str) -> list[dict[str, Any]]:
-    """Return every arrival of a name with its confirmations and the actions it offers."""
+    """Return every arrival of a file name, with its confirmations and available actions."""
     answers = await store.of_file(connection, vpd, name)
     found = await listing.of_name(connection, vpd, name)
     return [file | {"confirmations": answers, "offers": offers(file["status"], file["code"])} for file in found]
@@ -21,7 +21,7 @@ async def detail(connection: AsyncConnection, vpd: str, name: str) -> list[dict[
 async def line_fate(
     connection: AsyncConnection, ledger: Ledger, vpd: str, name: str, line: int
 ) -> dict[str, Any] | None:
-    """Return what became of a line; None when it has no fate. ``code``: why it was given up, where that is known."""
+    """Return a line's outcome, or None if it has none. ``code`` is why it was dead-lettered, if known."""
     block = await ledger.block(connection, (vpd, name), line)
     fate = block.get(line).fate if block else None
     if not fate:

@@ -1,4 +1,4 @@
-"""What operators do with files that were not applied: the same actions for the API and the command line."""
+"""Operator actions on files that were not applied, shared by the API and the command line."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -22,21 +22,21 @@ OFFERS: Final[dict[str, tuple[Action, ...]]] = {
     "quarantined": ("recheck", "discard"),
     "refused": ("recheck",),
 }
-"""What may be done with a file in which status."""
+"""The actions available for a file in each status."""
 
 
 _MISSING: Final = frozenset({FileCode.F006, FileCode.F008, FileCode.F016})
-"""A file is held because something before it is missing: a full file would make good for it."""
+"""Codes of files held because an earlier file is missing. A full file would close the gap."""
 
 
 def offers(status: str, code: str) -> list[str]:
-    """Return what may be done about a file in this status; ``request`` asks for a full file."""
+    """Return the actions available for a file. ``request`` requests a full file."""
     possible: list[str] = [one for one in OFFERS.get(status, ()) if one != "release" or code in RELEASABLE]
     return [*possible, "request"] if status == "held" and code in _MISSING else possible
 
 
 class FileDesk:
-    """Acts on files in one person's name."""
+    """Performs file actions on behalf of one operator."""
 
     def __init__(self, work: Work, archived: Callable[[str, str], Path], who: str) -> None:
         self._work = work
@@ -44,11 +44,11 @@ class FileDesk:
         self._who = who
 
     async def act(self, action: Action, vpd: str, name: str, why: str, sha256: str = "") -> dict[str, Any]:
-        """Release, discard or check again a file; return its new status.
+        """Release, discard or recheck a file, and return its new status.
 
-        ``release`` lets a held file in as if nothing kept it back; ``discard`` ends the matter without applying it;
-        ``recheck`` looks at a file anew, for example after its profile was mended. ``sha256`` (or its beginning)
-        tells apart files of one name. Raises FileActionError.
+        ``release`` admits a held file despite the hold. ``discard`` closes it without applying it. ``recheck``
+        validates it again, for example after its profile is fixed. ``sha256``, or a prefix of it, distinguishes files
+        with the same name. Raises FileActionError.
         """
         if not why.strip():
             raise FileActionError("a reason is needed")
@@ -74,7 +74,7 @@ class FileDesk:
     async def _find(self, unit: Unit, vpd: str, name: str, sha256: str) -> AnyRow:
         query = select(FILES).where(FILES.c.vpd == vpd, FILES.c.name == name, FILES.c.sha256.startswith(sha256))
         rows = (await unit.connection.execute(query.with_for_update())).all()
-        if len(rows) > 1:  # a file of this name that was applied is not meant
+        if len(rows) > 1:  # ignore an applied file with the same name
             rows = [row for row in rows if row.status in OFFERS]
         if len(rows) != 1:
             raise FileActionError(f"{len(rows)} files of trust {vpd} match this name and checksum; one is needed")

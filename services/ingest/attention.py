@@ -1,4 +1,4 @@
-"""Which files wait for somebody, and which did not come."""
+"""Reports files that need attention and files that did not arrive."""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -16,20 +16,20 @@ from shared.esr.faults import FileCode
 from shared.esr.specification.layout import SEQUENCE_SPAN
 
 STUCK_AFTER: Final = "1 hour"
-"""By then the records of a file that stand still were sent again, which did not help."""
+"""By this time a stalled file's records have already been resent without effect."""
 
 FULL_FILE_DUE_AFTER: Final = "2 days"
-"""After the time that a requested full file is to show. A request that is older has not been met."""
+"""Counted from the requested snapshot time. An older request has not been met."""
 
 CORRECTED_WITHIN: Final = "12 hours"
-"""A file of completions that comes later under the same name is the next export, not a correction."""
+"""A completion file that arrives later under the same name is the next export, not a correction."""
 
 PARKED_TOO_LONG: Final = "7 days"
 """ESR may send a new starter some days after their first training."""
 
 
 async def matters(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:
-    """Return what of each trust's files waits for somebody."""
+    """Return the file issues of these trusts."""
     rows = await connection.execute(_MATTERS, {"vpd": [trust.vpd for trust in trusts], "now": now})
     return [Matter(row.vpd, What(row.what), row.number, row.code, row.since, row.latest) for row in rows]
 
@@ -42,7 +42,7 @@ _HAS_ITS_ROWS: Final = (
     f"OR o.records >= f.records AND o.received_at < f.received_at + interval '{CORRECTED_WITHIN}')"
 )
 
-# The file came again, or a later full file says everything that it said. A faulty file may have no number.
+# The file was sent again, or a later full file supersedes it. An invalid file may have no number.
 _REPLACED: Final = f"""(EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.name) = (f.vpd, f.name)
         AND o.status NOT IN ('quarantined', 'refused', 'discarded') AND f.code <> '{FileCode.F014}' AND {_HAS_ITS_ROWS})
     OR f.found_as <> '' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.found_as) = (f.vpd, f.found_as)
@@ -51,7 +51,7 @@ _REPLACED: Final = f"""(EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.name)
         AND o.number > f.number AND o.mode = 'full' AND o.status IN ({_AT_WORK}, 'complete')
         AND (f.number > 0 OR o.received_at >= f.received_at)))"""  # noqa: S608 - made of constants
 
-# What is late or silent is written down once. It stands until a file comes that is newer.
+# A late or silent alarm is stored once, and is active until a newer file arrives.
 _MATTERS: Final = text(f"""
 SELECT f.vpd, '{What.FILE_HELD}' AS what, f.code, count(*) AS number, min(f.received_at) AS since,
     max(f.received_at) AS latest

@@ -1,8 +1,8 @@
-"""Which file may be applied next. No I/O here.
+"""Decides which file may be applied next. No I/O.
 
-ESR numbers its files per counter, and each changes file begins where the last file ended. A file is applied only
-after all before it, and only when the one before is wholly accounted for, so that what a trust sees is always the
-state as of some file. Confirmations, the LMS's files and a trust's own lists are taken in any order, one at a time.
+ESR numbers its files per counter, and each changes file starts where the previous file ended. A file is applied only
+after all earlier ones are fully accounted for, so a trust always sees the state as of some file. Confirmations, LMS
+files and a trust's own lists are applied in any order, one at a time.
 """
 
 import re
@@ -16,7 +16,7 @@ from shared.esr.faults import FileCode
 from shared.esr.specification.layout import SEQUENCE_SPAN
 
 BY_REQUEST: Final = "api-"
-"""The start of the names of files that came by HTTP."""
+"""The name prefix of files received over HTTP."""
 
 _NUMBERED: Final = re.compile(r" \([0-9]+\)(?=(?:\.[^.]*)?$)")
 
@@ -24,19 +24,19 @@ ACCEPTED: Final = frozenset({"ready", "splitting", "split", "complete"})
 """Statuses of files that are being applied or have been."""
 
 WAITING: Final = frozenset({"checked", "held"})
-"""Statuses of sound files that have not been let in yet."""
+"""Statuses of valid files that have not been admitted yet."""
 
 FEED: Final = "feed"
-"""The counter of full and changes files; the others carry no state of people."""
+"""The counter of full and changes files. No other stream carries people's state."""
 
 LMS: Final = "lms"
-"""The stream of completion files from the LMS; they have no numbers of their own, so any order will do."""
+"""The stream of LMS completion files. They are not numbered, so they may be applied in any order."""
 
 TRUST: Final = "trust"
-"""The stream of a trust's own lists of people; like the LMS's files, in any order."""
+"""The stream of a trust's own lists of people, applied in any order."""
 
 RELEASABLE: Final = frozenset({FileCode.F006, FileCode.F008, FileCode.F016, FileCode.F017, FileCode.F018})
-"""Why a file is held, and what an operator may overrule. What is refused stays refused: F014, F015."""
+"""Hold codes that an operator may override. Refusals (F014, F015) are final."""
 
 WEEK: Final = timedelta(days=7)
 
@@ -44,40 +44,40 @@ _OK: Final = ("", "")
 
 
 def first_name(name: str) -> str:
-    """Return the name that a file had before it was numbered as a later version, here or by a browser."""
+    """Return a file name without a version suffix such as `` (2)``, added here or by a browser."""
     return _NUMBERED.sub("", name)
 
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """What a trust and its profile decided about order (switches of the profile, numbers of ``bridge.yaml``)."""
+    """The ordering rules for a trust's files, from its profile and ``bridge.yaml``."""
 
     hold_gaps: bool = True
     check_windows: bool = True
     number_may_fall: bool = False
-    """A full file may begin the count anew."""
+    """A full file may restart the sequence."""
     full_files_a_week: int = 0
-    """More than so many full files in seven days wait for an operator; zero: any number."""
+    """Full files beyond this number in 7 days are held for an operator. Zero means no limit."""
     absent_percent: float = 100.0
-    """A full file that leaves out a larger share of the people waits for an operator."""
+    """A full file that omits a larger share of people is held for an operator."""
 
 
 @dataclass(frozen=True, slots=True)
 class Absence:
-    """How many of the people held a full file leaves out."""
+    """How many of the stored people a full file omits."""
 
     absent: int
     held: int
 
     @property
     def percent(self) -> float:
-        """The share that would disappear, 0 when nobody is held."""
+        """The percentage omitted, or 0 if no people are stored."""
         return 100 * self.absent / self.held if self.held else 0.0
 
 
 @dataclass(frozen=True, slots=True)
 class File:
-    """A file as far as order is concerned. Times are naive UK local times."""
+    """The details of a file that determine its order. Times are naive UK local times."""
 
     name: str
     sha256: str
@@ -90,9 +90,9 @@ class File:
     previous_run: datetime | None = None
     current_run: datetime | None = None
     released: bool = False
-    """An operator let it in although something keeps it back."""
+    """An operator has overridden its hold."""
     absence: Absence | None = None
-    """For a full file whose turn it may be."""
+    """Set for a full file that is waiting for admission."""
     name_taken: bool = False
     """A file of another stream was applied under its name."""
 
@@ -104,7 +104,7 @@ class File:
 
 @dataclass(frozen=True, slots=True)
 class Ruling:
-    """What becomes of a waiting file, and why."""
+    """The new status of a waiting file, with the reason."""
 
     file: File
     status: FileStatus
@@ -113,12 +113,12 @@ class Ruling:
 
 
 def rule(stream: str, files: Sequence[File], policy: Policy = Policy()) -> list[Ruling]:
-    """Return what changes for the waiting files of one stream of one trust, oldest first."""
+    """Return the status changes for the waiting files of one trust's stream, oldest first."""
     return _Rulings(stream, files, policy).all()
 
 
 class _Rulings:
-    """Goes through the waiting files of a stream, each as if those before it had been applied."""
+    """Decides on each waiting file of a stream as if the earlier ones had been applied."""
 
     def __init__(self, stream: str, files: Sequence[File], policy: Policy) -> None:
         self._stream = stream
@@ -128,7 +128,7 @@ class _Rulings:
         )
         self._accepted = sorted((one for one in files if one.status in ACCEPTED), key=lambda one: one.number)
         self._busy = any(one.status != "complete" for one in self._accepted)
-        # Nobody waits for a number that is here and will never be applied.
+        # A discarded file's number does not count as a gap.
         self._passed = {one.seq for one in files if one.status == "discarded"}
 
     def all(self) -> list[Ruling]:
@@ -138,8 +138,8 @@ class _Rulings:
             if (ruling.status, ruling.code) != (file.status, file.code):
                 rulings.append(ruling)
             if ruling.code == FileCode.F017:
-                self._passed.add(file.seq)  # one full file too many does not keep the changes after it waiting
-            if ruling.status in ("ready", "checked"):  # one that only waits its turn leaves no gap before the next
+                self._passed.add(file.seq)  # a surplus full file does not block later changes
+            if ruling.status in ("ready", "checked"):  # a file that is merely queued leaves no gap before the next
                 self._busy = True
                 self._accepted.append(file)
         return rulings
@@ -151,10 +151,10 @@ class _Rulings:
         return Ruling(file, "checked" if self._busy else "ready")
 
     def _objection(self, file: File) -> tuple[str, str]:
-        """Return why a file may not be applied now or ever: code and sentence, empty when it may."""
+        """Return the code and message that block a file, both empty if it may be applied."""
         if file.name_taken or any(file.name == one.name for one in self._accepted):
             return FileCode.F014, "a file of this name with other content was applied before; this one is refused"
-        # A confirmation answers item by item and rests on no other; one that is lost must not keep back the rest.
+        # Confirmation files are independent of each other, so a lost one must not block the rest.
         if self._stream in (LMS, TRUST) or file.mode == "confirm":
             return _OK
         if not self._accepted:
@@ -167,9 +167,9 @@ class _Rulings:
         return self._after_full(file, last) if file.mode == "full" else self._after(file, last)
 
     def _after(self, file: File, last: File) -> tuple[str, str]:
-        """Return what keeps a changes file or a confirmation from following the last file."""
+        """Return the code and message that stop a changes file from following the last file."""
         expected = last.seq + 1
-        while expected in self._passed and expected != file.seq:  # it may come again, and right this time
+        while expected in self._passed and expected != file.seq:  # a discarded number may arrive again, corrected
             expected += 1
         if self._policy.hold_gaps and file.seq != expected:
             return FileCode.F006, f"expected number {expected:08d}, received {file.seq:08d}; it waits for the gap"
@@ -181,14 +181,14 @@ class _Rulings:
         return _OK
 
     def _after_full(self, file: File, last: File) -> tuple[str, str]:
-        """Return what keeps a full file back. It tells everything anew: it is the way out of a gap that never fills."""
+        """Return the code and message that block a full file. Being a complete snapshot, it may skip a gap."""
         if file.seq <= last.seq and not self._policy.number_may_fall:
             return FileCode.F006, f"expected a number above {last.seq:08d}, received {file.seq:08d}"
         recent = sum(one.mode == "full" and file.day - one.day < WEEK for one in self._accepted)
         limit = self._policy.full_files_a_week
         if limit and recent >= limit:
             return FileCode.F017, f"{recent} full files came within seven days, {limit} are agreed; it waits"
-        # Whoever a file before it still brings would be counted as missing.
+        # While earlier files are pending, people they add would be counted as missing.
         if file.absence and not self._busy and file.absence.percent > self._policy.absent_percent:
             absent, held = file.absence.absent, file.absence.held
             return FileCode.F018, f"{absent} of {held} people held are not in it; it waits for an operator"
@@ -196,16 +196,16 @@ class _Rulings:
 
 
 def repeats(file: File, files: Sequence[File]) -> bool:
-    """Tell whether a file says again what is mostly known: a full file that follows any other of the feed."""
+    """Whether a file mostly repeats known data: a full file that follows a completed feed file."""
     return file.mode == "full" and any(one.status == "complete" for one in files)
 
 
 def snapshot_moment(now: datetime, last_window_end: datetime | None) -> datetime:
-    """Return the moment a requested full file has to show, so that it leaves neither gap nor overlap.
+    """Return the snapshot time for a requested full file, leaving neither a gap nor an overlap.
 
-    ESR's windows end once a day at the same local time, midnight unless a file said otherwise. The request names the
-    next such moment, so that the changes after it begin there, and has to be delivered before it (ESR GO, deltas).
-    Naive UK local times.
+    ESR's windows end daily at the same local time, midnight unless a file shows otherwise. The request names the next
+    such time, so later changes start there, and must be delivered before it (ESR GO, deltas). Times are naive UK local
+    times.
     """
     at = last_window_end.time() if last_window_end else time()
     after = max(now, last_window_end) if last_window_end else now

@@ -1,4 +1,4 @@
-"""What came in the last night, and what became of it: for a look at all trusts at once."""
+"""Metrics on the last 24 hours' files and their outcomes, across all trusts."""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -19,7 +19,7 @@ NIGHT: Final = timedelta(days=1)
 
 
 async def read(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> snapshot.Reading:
-    """Count the files of the last 24 hours by status, and their lines by fate."""
+    """Count the files of the last 24 hours by status, and their lines by outcome."""
     ours = one_of(FILES.c.vpd, [trust.vpd for trust in trusts])
     query = select(FILES.c.vpd, FILES.c.status, FILES.c.records, FILES.c.fates)
     files: Counter[tuple[str, ...]] = Counter()

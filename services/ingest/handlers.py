@@ -1,4 +1,4 @@
-"""Keeps the account of every file: takes over the fates of its lines, and says when it adds up."""
+"""Accounts for every file: collects the outcomes of its lines and publishes when it is complete."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
@@ -24,13 +24,13 @@ log = structlog.get_logger(__name__)
 
 
 class Accountant:
-    """Consumes what the owners of lines say of them."""
+    """Consumes the line outcomes that the other services report."""
 
     def __init__(self, work: Work) -> None:
         self._work = work
 
     async def on_outcomes(self, messages: Sequence[Message]) -> None:
-        """Take over fates; a file whose last record got its fate is complete."""
+        """Record line outcomes. A file is complete when its last record has one."""
         said: list[tuple[FileKey, Range]] = []
         codes: list[tuple[str, str, int, str]] = []
         told: dict[FileKey, list[events.Told]] = defaultdict(list)
@@ -57,9 +57,9 @@ async def account(
     files: Sequence[FileKey],
     told: Mapping[FileKey, Sequence[events.Told]] = MappingProxyType({}),
 ) -> None:
-    """Enter fates into the accounts of their files, and complete the files that then add up.
+    """Add outcomes to their files' totals, and complete the files that are fully accounted for.
 
-    ``told``: how many events rest on the files by now.
+    ``event_counts`` gives the number of events derived from each file so far.
     """
     held = await store.lock_accepted(unit.connection, files)
     changes = await work.ledger.take_over(unit.connection, [one for one in said if one[0] in held])
@@ -80,7 +80,7 @@ async def account(
 
 
 def _newest(held: Iterable[events.Told], said: Iterable[events.Told]) -> list[events.Told]:
-    """Return how many events rest on a file, of all that was said of it: the numbers only grow."""
+    """Merge stored and received event counts, taking the maximum because counts only grow."""
     found = {(one.service, one.shard): one for one in held}
     for one in said:
         was = found.get((one.service, one.shard), one)
@@ -94,9 +94,9 @@ def _again(told: Iterable[events.Told]) -> int:
 
 
 async def tell_complete(unit: Unit, row: store.AnyRow, told: Sequence[events.Told]) -> None:
-    """Tell that every record of a file has its fate: what rests on the file may leave once all of it is heard.
+    """Publish that every record of a file has an outcome. Consumers act once they have all of its events.
 
-    That is told once more when a service has told everything again, for then not all of ``told`` has to be heard.
+    It is published again after a service republishes, because not all of ``event_counts`` is then needed.
     """
     said = events.FileCompleted(
         vpd=row.vpd,

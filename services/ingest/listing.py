@@ -1,4 +1,4 @@
-"""Lists of files: pages of those that came, the newest first, and the arrivals of one name."""
+"""Lists files: pages of arrivals, newest first, and the arrivals of one name."""
 
 from datetime import datetime
 from typing import Any, Final, get_args
@@ -11,7 +11,7 @@ from services.ingest.store import describe
 from shared.choices import PAGE, FileStatus
 
 SETTLED: Final[frozenset[FileStatus]] = frozenset({"complete", "quarantined", "refused", "discarded"})
-"""Statuses of files of which nothing more follows."""
+"""Statuses of files that need no further processing."""
 
 UNSETTLED: Final[tuple[FileStatus, ...]] = tuple(one for one in get_args(FileStatus) if one not in SETTLED)
 
@@ -29,11 +29,11 @@ async def page(
     unsettled: bool = False,
     requests: bool = True,
 ) -> list[dict[str, Any]]:
-    """Return a page of files, the newest first: the next is after ``place_of`` its last, the other before its first.
+    """Return a page of files, newest first. ``after`` and ``before`` take a cursor from ``cursor_for``.
 
-    ``unsettled``: only those that wait or are at work. Without ``requests``, files that the bridge made of what an LMS
-    sent or answered by requests are left out: that may be thousands of a day. Raises ValueError for a place that no
-    page ended with.
+    ``unsettled`` selects only files that are waiting or in progress. Without ``requests``, the files that the bridge
+    builds from LMS requests and responses are omitted; there may be thousands a day. Raises ValueError for an invalid
+    cursor.
     """
     asked: list[ColumnElement[bool] | TextClause] = [FILES.c.vpd == vpd]
     if after:
@@ -59,7 +59,7 @@ async def of_name(connection: AsyncConnection, vpd: str, name: str) -> list[dict
 
 
 def place_of(file: dict[str, Any]) -> str:
-    """Return where a file stands in the list: after it the next page begins."""
+    """Return the page cursor for a file."""
     return f"{file['received_at']}~{file['name']}~{file['sha256']}"
 
 

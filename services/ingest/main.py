@@ -53,11 +53,11 @@ SENDER_ROUTES: Final = frozenset(
 )
 
 LATE_NEWS: Final = 30.0
-"""Seconds in which services hear what a file that is accounted for has brought, but for a large backlog."""
+"""Time for other services to consume a completed file's events, unless there is a large backlog."""
 
 
 def build(context: Context) -> Component:
-    """Put the service together."""
+    """Build the service."""
     work, trusts = context.work, context.config.trusts
     archive = Archive(context.archive)
     profiles = load_profiles(trusts)

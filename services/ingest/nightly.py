@@ -1,4 +1,4 @@
-"""What ``ingest`` does every night: sees whether the day's file came, and removes what was archived long enough."""
+"""The nightly tasks of ``ingest``: check that the day's file arrived, and purge expired archives."""
 
 from services.ingest.arrival.archive import Purge
 from services.ingest.arrival.watch import Watch
@@ -8,17 +8,17 @@ from shared.nights.schedule import Step
 
 
 def files_due(trust: TrustConfig) -> Step:
-    """Return the step that sees whether the day's file came."""
+    """Return the schedule of the check that the day's file arrived."""
     return Step("files-due", trust.calendar.latest, "each", trust.calendar.days)
 
 
 def purge(_: TrustConfig) -> Step:
-    """Return the step that removes what was archived long enough."""
+    """Return the schedule of the archive purge."""
     return Step("purge", "03:00")
 
 
 def duties(watch: Watch, archive: Purge) -> tuple[Duty, ...]:
-    """Return the steps."""
+    """Return the scheduled tasks."""
 
     async def look(night: Night) -> dict[str, int]:
         return await watch.check(night.vpd, night.day)

@@ -1,4 +1,4 @@
-"""What ``ingest`` holds of one person. The files themselves are archived, and not searched."""
+"""The personal data that ``ingest`` stores, for the subject access export. Archived files are not searched."""
 
 from typing import Final
 

@@ -34,10 +34,10 @@ RETELLINGS: Final = tables.retellings(METADATA)
 UNANSWERED: Final = (
     "(status IN ('complete', 'quarantined', 'refused', 'discarded') AND NOT answered) OR repeats_answered < repeats"
 )
-"""SQL condition: the sender of a file has not been told yet what became of it."""
+"""SQL condition: the sender has not yet been sent the file's outcome."""
 
 OF_FOLDERS: Final = " AND ".join(f"name NOT LIKE '{prefix}%'" for prefix in OWN_PREFIXES)
-"""SQL condition: the bridge has not made the file itself, of what an LMS sent or answered by requests."""
+"""SQL condition: the bridge did not build the file itself from LMS requests or responses."""
 
 WITH_PARKED_COMPLETIONS: Final = (
     f"origin = 'lms' AND status = 'complete' AND purged_at IS NULL AND fates ? '{Fate.PARKED_PERSON_UNKNOWN.value}'"
@@ -229,7 +229,7 @@ REPORTED: Final = Table(
     Column("seen_in", BigInteger, nullable=False, comment="number of the last file it stood in"),
     Column("missed", Boolean, nullable=False, comment="the last report left it out, together with many others"),
 )
-"""Rows of reports that tell everything anew each time."""
+"""Rows of snapshot reports, which repeat everything each time."""
 
 COLLECTED: Final = Table(
     "collected",
@@ -242,7 +242,7 @@ COLLECTED: Final = Table(
     Column("sha256", Text, nullable=False),
     Column("collected_at", DateTime(timezone=True), nullable=False),
 )
-"""Files fetched from other sides, remembered for ever."""
+"""Files fetched from remote systems. Rows are never deleted."""
 
 MOODLE_COMPLETIONS: Final = Table(
     "moodle_completions",
@@ -255,7 +255,7 @@ MOODLE_COMPLETIONS: Final = Table(
     Column("file", Text, nullable=False, comment="the file in which it was handed in"),
     Index("moodle_completions_shown", "vpd", "user_idnumber", "course_idnumber", "shown"),
 )
-"""Course completions read from Moodle, remembered for ever so that each is handed in once."""
+"""Course completions read from Moodle. Rows are never deleted, so that each is ingested once."""
 
 TOTARA_READS: Final = Table(
     "totara_reads",

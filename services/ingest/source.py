@@ -1,4 +1,4 @@
-"""What ingest needs to know of a file's format. One implementation reads ESR's files, one the LMS's CSV files."""
+"""The interface to a file format. One implementation reads ESR's files and another the LMS's CSV files."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ from shared.esr.faults import Fault
 
 @dataclass(frozen=True, slots=True)
 class Checked:
-    """What one pass over a file found out. ``faults`` empty: every record may be split off."""
+    """The result of validating a file. If ``faults`` is empty, it may be split into records."""
 
     stream: str
     kind: str
@@ -29,7 +29,7 @@ class Checked:
 
 
 class Place(msgspec.Struct, frozen=True, gc=False):
-    """A place between two records, from which reading can go on."""
+    """A position between two records, from which reading can resume."""
 
     offset: int = 0
     line: int = 0
@@ -38,10 +38,10 @@ class Place(msgspec.Struct, frozen=True, gc=False):
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """A file that tells everything anew each time: of its rows only those are sent that are new or different.
+    """A file that repeats everything each time. Only its new or changed rows are sent.
 
-    ``name``: the form of such reports; those of one form are compared with each other. ``current``: it tells what
-    stands now, so that who is missing is gone.
+    ``name`` identifies the report format; reports of one format are compared with each other. ``current`` means it
+    shows the current state, so a missing row has been removed.
     """
 
     name: str
@@ -50,7 +50,7 @@ class Report:
 
 @dataclass(frozen=True, slots=True)
 class RowKey:
-    """What a row of a report is about. ``moment`` tells rows of the history apart, else it is empty."""
+    """The key of a report row. ``moment`` distinguishes history rows and is otherwise empty."""
 
     user_idnumber: str
     certification_idnumber: str
@@ -58,10 +58,10 @@ class RowKey:
 
 
 class Line(msgspec.Struct, frozen=True, gc=False):
-    """One data record. ``after`` is the place behind it.
+    """One data record. ``after`` is the offset just past it.
 
-    ``ignored`` is the fate of a record that is not to be sent; ``warned`` tells of faults that do not keep it back.
-    ``key`` is there for a row of a report.
+    ``ignored`` is the outcome of a record that is not sent. ``warned`` means it has non-blocking warnings. ``key`` is
+    set for a report row.
     """
 
     line: int
@@ -76,7 +76,7 @@ class Line(msgspec.Struct, frozen=True, gc=False):
 
 @dataclass(frozen=True, slots=True)
 class Mention:
-    """A person of whom a record speaks. ``gone``: it says to delete them."""
+    """A person named in a record. ``deleted`` means the record deletes them."""
 
     person_id: str
     gone: bool
@@ -88,23 +88,23 @@ class Source(Protocol):
     exchange: str
 
     def name_of(self, name: str) -> str:
-        """Return the name as the format spells it; a name that is not of the format comes back unchanged."""
+        """Return the name in the format's spelling. A name that does not match the format is unchanged."""
         ...
 
     def identify(self, name: str) -> Checked:
-        """Return what the name alone says of a file, for one that could not be checked."""
+        """Return the details given by the name alone, for a file that could not be validated."""
         ...
 
     def check(self, path: Path, name: str, vpd: str) -> Checked:
-        """Read the whole file once in bounded memory. Never raises for bad content; OSError goes through."""
+        """Validate the file in one pass in bounded memory. Never raises for bad content; OSError propagates."""
         ...
 
     def people(self, path: Path, name: str) -> Iterator[Mention]:
-        """Yield the people of whom the person records of a sound file speak, in file order."""
+        """Yield the people in a valid file's person records, in file order."""
         ...
 
     def lines(self, path: Path, name: str, start: Place) -> Iterator[Line]:
-        """Yield the data records after ``start`` of a file that ``check`` found sound."""
+        """Yield the data records after ``start`` in a file that passed ``check``."""
         ...
 
 
@@ -113,5 +113,5 @@ class ReportSource(Protocol):
     """A file format that has reports."""
 
     def report(self, name: str) -> Report | None:
-        """Return what report the file of this name is; None for one that tells only what is new."""
+        """Return the snapshot report for this file name, or None if the file contains only changes."""
         ...

@@ -1,4 +1,4 @@
-"""The tables of ``ingest``: files, their checkpoints and their accounts."""
+"""Queries for ``ingest``: files, their checkpoints and their outcome totals."""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -36,7 +36,7 @@ class Arrival:
     size: int
     mtime_ns: int
     found_as: str = ""
-    """Its name in the folder, where that is another."""
+    """Its name in the folder, if different."""
 
 
 NEW: Final = 0
@@ -45,9 +45,9 @@ REGAINED: Final = -2
 
 
 async def add(connection: AsyncConnection, arrival: Arrival, moment: datetime) -> int:
-    """Note an arrival; return NEW, KNOWN (seen before in this place) or how often the same bytes have come again.
+    """Record an arrival. Return NEW, KNOWN (already seen), RECOVERED, or the number of repeats of these bytes.
 
-    REGAINED: the archive had lost them, and somebody has brought them once more because they were asked to.
+    RECOVERED means that the archive had lost the file and it has been supplied again.
     """
     row = insert(FILES).values(
         vpd=arrival.vpd,
@@ -79,9 +79,9 @@ async def add(connection: AsyncConnection, arrival: Arrival, moment: datetime) -
 async def known(
     connection: AsyncConnection, vpd: str, places: Sequence[tuple[str, int, int]]
 ) -> set[tuple[str, int, int]]:
-    """Return which of these (name, size, time of change) were taken before: names are remembered for ever.
+    """Return which of these (name, size, modification time) were already ingested. Names are never purged.
 
-    Of files that were saved again under their name only the newest version counts: an older one may be put back.
+    For a file saved again under the same name only the newest version counts, as an older one may be put back.
     """
     columns = {
         "vpd": vpd,
@@ -93,10 +93,9 @@ async def known(
 
 
 async def unchecked(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[AnyRow]:
-    """Return arrivals of these trusts whose structure has not been checked.
+    """Return these trusts' arrivals that have not been validated, oldest first.
 
-    The oldest first: files without a number of their own are numbered in this order. What came by HTTP is as old as its
-    arrival.
+    Unnumbered files are numbered in this order. A file received over HTTP is dated by its arrival.
     """
     waiting = select(FILES).where(FILES.c.status == "received", one_of(FILES.c.vpd, vpds))
     came = func.extract("epoch", FILES.c.received_at) * 1_000_000_000
@@ -106,7 +105,7 @@ async def unchecked(connection: AsyncConnection, vpds: Sequence[str]) -> Sequenc
 
 
 async def set_checked(connection: AsyncConnection, vpd: str, name: str, sha256: str, checked: Checked) -> bool:
-    """Note what checking found; return False when a replica did so before."""
+    """Store a validation result. Return False if another replica already did."""
     first = checked.faults[0] if checked.faults else None
     number = checked.number
     if not number and not first:
@@ -136,24 +135,24 @@ async def set_checked(connection: AsyncConnection, vpd: str, name: str, sha256: 
 
 
 async def lock_trust(connection: AsyncConnection, vpd: str) -> None:
-    """Let replicas rule on a trust's files one after the other."""
+    """Serialise admission decisions on a trust's files across replicas."""
     await locks.lock_for_transaction(connection, locks.make_admission_key(vpd))
 
 
 async def streams_with_waiting(connection: AsyncConnection) -> list[tuple[str, str]]:
-    """Return (trust, stream) wherever sound files have not been let in yet."""
+    """Return each (trust, stream) with valid files that have not been admitted."""
     query = select(FILES.c.vpd, FILES.c.stream).distinct().where(FILES.c.status.in_(("checked", "held")))
     return [(row.vpd, row.stream) for row in await connection.execute(query.order_by(FILES.c.vpd, FILES.c.stream))]
 
 
 RECENT: Final = 100
-"""Files of a stream, back from the newest, that may still bear on the order: far more than a week brings."""
+"""How many of a stream's newest files can affect ordering. Far more than arrive in a week."""
 
 
 async def of_stream(connection: AsyncConnection, vpd: str, stream: str) -> list[File]:
-    """Return a stream's files as far as order is concerned: those waiting, accepted, or passed over by an operator.
+    """Return a stream's waiting, accepted and discarded files.
 
-    Of those that are settled only the recent ones, and older ones whose name a waiting file bears.
+    Finished files are included only if they are recent or share a name with a waiting file.
     """
     rows = await connection.execute(_OF_STREAM, {"vpd": vpd, "stream": stream, "recent": RECENT})
     return [
@@ -175,7 +174,7 @@ async def of_stream(connection: AsyncConnection, vpd: str, stream: str) -> list[
 
 
 async def apply_ruling(connection: AsyncConnection, vpd: str, ruling: Ruling, *, bundled: bool) -> None:
-    """Store what was ruled on a file, and whether its records travel in bundles."""
+    """Store an admission decision, and whether the file's records are sent in bundles."""
     await connection.execute(
         update(FILES)
         .where(is_arrival(vpd, ruling.file.name, ruling.file.sha256))
@@ -198,7 +197,7 @@ async def save_fates(
     *,
     complete_at: datetime | None,
 ) -> None:
-    """Store a file's account, how many events rest on it, and its completion."""
+    """Store a file's outcome totals, event counts and completion time."""
     values: dict[str, Any] = {
         "fates": {str(int(fate)): number for fate, number in sorted(fates.items()) if number},
         "told": [msgspec.structs.astuple(one) for one in told],
@@ -209,12 +208,12 @@ async def save_fates(
 
 
 def fates_of(row: AnyRow) -> Counter[Fate]:
-    """Return a file's account by fate."""
+    """Return a file's line counts by outcome."""
     return Counter({Fate(int(fate)): number for fate, number in row.fates.items()})
 
 
 def told_of(row: AnyRow) -> list[Told]:
-    """Return how many events rest on a file."""
+    """Return the counts of events derived from a file."""
     return [Told(*one) for one in row.told]
 
 
@@ -225,7 +224,7 @@ async def before(connection: AsyncConnection, row: AnyRow) -> int:
 
 
 async def overview(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
-    """Return every arrival of a trust with its status and account, in order of arrival."""
+    """Return every arrival of a trust with its status and totals, in order of arrival."""
     query = (
         select(FILES)
         .where(FILES.c.vpd == vpd)

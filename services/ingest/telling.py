@@ -1,4 +1,4 @@
-"""Which files are complete and which certifications there are, told again, and the records of the others sent again."""
+"""Republishes completed files and certification lists, and resends the records of incomplete files."""
 
 from typing import Final
 
@@ -14,7 +14,7 @@ from shared.retelling.retelling import Teller
 
 
 async def tell_files(unit: Unit, vpd: str, after: str, limit: int) -> str:
-    """Tell which files are wholly accounted for, by name."""
+    """Publish a page of completed files, ordered by name."""
     mine = (FILES.c.vpd == vpd) & (FILES.c.status == "complete") & (FILES.c.name > after)
     rows = (await unit.connection.execute(select(FILES).where(mine).order_by(FILES.c.name).limit(limit))).all()
     for row in rows:
@@ -23,7 +23,7 @@ async def tell_files(unit: Unit, vpd: str, after: str, limit: int) -> str:
 
 
 async def send_again(unit: Unit, vpd: str, after: str, limit: int) -> str:
-    """Have all records sent again of files that do not add up: some may be nowhere any more."""
+    """Restart the files that are not fully accounted for, because some of their records may have been lost."""
     await turns.start_over(unit.connection, vpd)
     return ""
 

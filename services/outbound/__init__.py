@@ -1,1 +1,1 @@
-"""Everything that leaves: the LMS's desired state, and the completion file to ESR."""
+"""All outgoing data: the LMS's desired state, and completion files for ESR."""

@@ -1,4 +1,4 @@
-"""What about accounts, learning and completions needs somebody."""
+"""Reports accounts, training and completions that need attention."""
 
 from collections.abc import Sequence
 from datetime import datetime, timedelta
@@ -17,16 +17,16 @@ from shared.errors import LmsBusyError
 from shared.esr.specification.layout import SEQUENCE_SPAN
 
 COUNTED: Final = 10_000
-"""Things of a trust that are counted at most: that there are more changes nothing about what to do."""
+"""The most items counted per trust. A higher count would not change what to do."""
 
 MORNING: Final = timedelta(hours=10)
-"""Files of a day come until then: whom they bring should have an account a day later."""
+"""A day's files arrive by this time. The people in them should have accounts a day later."""
 
 
 async def matters(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:
-    """Return decisions that operators have to make, and what an LMS does not take."""
+    """Return the decisions waiting for an operator, and the records that an LMS has not accepted."""
     sites = await standing.load(connection, [trust.vpd for trust in trusts])
-    # One that is busy is only slow: it is tried again, and nobody has to do anything.
+    # A busy LMS is only slow. It is retried and needs no attention.
     away = {vpd: site.circuit.code for vpd, site in sites.items() if site.circuit.code not in ("", LmsBusyError.code)}
     found = [Matter(vpd, What.LMS_WAITS, 1, code) for vpd, code in away.items()]
     for vpd in await connection.scalars(_ASKING, {"vpd": [trust.vpd for trust in trusts]}):
@@ -43,7 +43,7 @@ _ASKING: Final = text("""
 SELECT vpd FROM outbound.matches WHERE vpd = ANY(CAST(:vpd AS text[])) AND state = 'asked' UNION
 SELECT vpd FROM outbound.guards WHERE vpd = ANY(CAST(:vpd AS text[])) AND released_at IS NULL
 """)
-"""Trusts of which an operator may be asked something."""
+"""Trusts that may have a decision waiting for an operator."""
 
 _NOT_TAKEN: Final = text(f"""
 SELECT t.vpd, '{What.ACCOUNTS_MISSING}' AS what, '' AS code, count(*) AS number

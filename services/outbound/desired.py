@@ -1,4 +1,4 @@
-"""The SQL by which events become desired state: array upserts that keep the newest revision."""
+"""Stores events as desired state, using array upserts in which the highest revision wins."""
 
 # ruff: noqa: S608 - statements are made of constants
 
@@ -19,7 +19,7 @@ from shared.db.bulk import build_bulk_insert
 async def note_people(
     connection: AsyncConnection, said: Sequence[events.PersonEvent], policies: Mapping[str, AccountPolicy]
 ) -> None:
-    """Keep the newest word about each person, with the day on which their account closes by the trust's policy."""
+    """Store each person's latest state, with the suspension date from the trust's policy."""
     newest: dict[tuple[str, ...], events.PersonEvent] = {}
     for event in sorted(said, key=lambda one: one.person.revision):
         newest[event.vpd, event.person.person_id] = event
@@ -41,9 +41,9 @@ async def note_people(
 
 
 async def redeliver_to_others(connection: AsyncConnection, said: Sequence[events.PersonEvent]) -> None:
-    """Have what people have learnt delivered once more whose records are said to be the same human's, or no longer.
+    """Redeliver the training of people whose record has been linked to, or unlinked from, a duplicate.
 
-    It belongs into another account now. To be asked before the people are noted.
+    It now belongs in another account. Call this before ``upsert_people``.
     """
     newest = {
         (event.vpd, event.person.person_id): event.person for event in sorted(said, key=lambda one: one.person.revision)
@@ -60,7 +60,7 @@ async def redeliver_to_others(connection: AsyncConnection, said: Sequence[events
 
 
 async def note_hierarchies(connection: AsyncConnection, said: Sequence[events.HierarchyChanged]) -> None:
-    """Keep the newest word about each organisation and position."""
+    """Store the latest state of each organisation and position."""
     newest: dict[tuple[str, ...], events.HierarchyChanged] = {}
     for event in sorted(said, key=lambda one: one.revision):
         newest[event.vpd, event.kind, event.key] = event
@@ -78,9 +78,9 @@ async def note_hierarchies(connection: AsyncConnection, said: Sequence[events.Hi
 async def note_achievements(
     connection: AsyncConnection, said: Sequence[events.AchievementEvent | events.CompetenceWithdrawn]
 ) -> None:
-    """Keep the newest word about each achievement: it is wanted in the LMS, or no more.
+    """Store whether each achievement is currently desired in the LMS.
 
-    What is not delivered yet will not be; what is delivered stays, unless the trust has it withdrawn.
+    Withdrawal cancels an undelivered achievement. A delivered one stays unless the trust chooses to withdraw it.
     """
     newest: dict[tuple[str, ...], events.AchievementEvent | events.CompetenceWithdrawn] = {}
     for event in sorted(said, key=lambda one: one.revision):
@@ -105,9 +105,9 @@ def _delivery(event: events.AchievementEvent | events.CompetenceWithdrawn) -> di
 
 
 async def note_mirrors(connection: AsyncConnection, said: Sequence[events.CompetenceMirrored]) -> None:
-    """Keep what ESR holds by itself, whichever is heard first: it or the completion that says the same.
+    """Store ESR's own copies of completions, whether they arrive before or after the completion.
 
-    When ESR holds it no longer, a completion that was not sent for its sake is decided on again.
+    If ESR deletes its copy, a completion that was withheld because of it is reconsidered.
     """
     newest = {
         (event.vpd, event.person_id, event.competence_id, event.completed_on): (event.revision, event.ended)
@@ -166,7 +166,7 @@ REDELIVER: Final = text(
     "UPDATE outbound.deliveries SET state = 'wanted', code = '', there = false "
     "WHERE vpd = :vpd AND person_id = :person_id AND state IN ('delivered', 'refused')"
 )
-"""What was delivered went into an account that is not the person's."""
+"""Requeues deliveries that went to an account that is not the person's."""
 
 _HIERARCHY: Final = build_bulk_insert(
     HIERARCHY,
@@ -177,7 +177,7 @@ _HIERARCHY: Final = build_bulk_insert(
 )
 
 _IN_THE_LMS: Final = "(held.there OR held.state IN ('delivered', 'withdrawing'))"
-"""Whether the LMS holds an achievement, be it as it was before a change, or though ESR holds it no longer."""
+"""Whether the LMS holds an achievement, even an outdated version or one that ESR has deleted."""
 
 _DELIVERIES: Final = text(f"""
 INSERT INTO outbound.deliveries AS held (vpd, person_id, key, revision, file_no, kind, content, state)

@@ -1,8 +1,8 @@
-"""What has to be done to bring an account to where it should be. No I/O here.
+"""Determines the next operation that brings an account to its desired state. No I/O.
 
-Outbound keeps desired state, not a to-do list: the operation for an account follows from the person as last told and
-the account as last accepted, so that retries, reordering and a rebuilt LMS are the same case. What is wanted stands in
-``services.outbound.wanted``.
+Outbound stores desired state, not a task list. The operation follows from the person's latest state and the account as
+last accepted, so retries, reordering and a rebuilt LMS are all the same case. ``desired_state`` computes the desired
+account.
 """
 
 from dataclasses import dataclass, replace
@@ -22,16 +22,16 @@ class Step:
 
     @property
     def last(self) -> bool:
-        """Whether the account is then as wanted. A reactivated one may still need its details."""
+        """Whether the account is then in its desired state. A reactivated one may still need updating."""
         return self.operation != "reactivate"
 
 
 def next_step(wanted: Account, seen: Account | None, *, reactivates: bool = True) -> Step | None:
-    """Return what to do next, or None when the LMS holds what it should.
+    """Return the next step, or None if the LMS is up to date.
 
-    ``reactivates``: whether the trust lets us open closed accounts; where not, an operator does it in the LMS.
-    An account is never made only to be suspended. Of a suspended account nothing else is changed: the details of a
-    person who was removed are not known any more.
+    ``reactivates`` is whether the trust lets the bridge reactivate accounts; otherwise an operator does it in the LMS.
+    An account is never created only to be suspended. A suspended account is not otherwise changed, because a removed
+    person's details are no longer known.
     """
     if seen is None:
         return None if wanted.suspended else Step("ensure_account", wanted)

@@ -1,4 +1,4 @@
-"""The gate that every effect waits at: nothing leaves before the file it rests on is accounted for, and heard of."""
+"""The barrier for outgoing changes: nothing is sent until its source file is complete and fully received."""
 
 from collections import Counter
 from collections.abc import Iterable
@@ -14,16 +14,16 @@ JOB: Final = "gates"
 GATE: Final = (
     "{row}.file_no <= COALESCE((SELECT g.upto FROM outbound.gates g WHERE g.vpd = {row}.vpd AND g.stream = 'feed'), 0)"
 )
-"""Whether the file of ESR that a row rests on is wholly accounted for."""
+"""SQL condition: the ESR file that a row derives from is fully accounted for."""
 
 ACCOUNT_GATE: Final = (
     "a.file_no <= COALESCE((SELECT g.upto FROM outbound.gates g WHERE g.vpd = a.vpd AND g.stream = a.stream), 0)"
 )
-"""The same for an account, which may rest on a trust's own list of people."""
+"""The same for an account, which may derive from a trust's own list of people."""
 
 
 class Gatekeeper:
-    """Opens the gates of files when the last of their events is here, whichever replica had it in hand."""
+    """Opens a file's barrier when any replica has received the last of its events."""
 
     def __init__(self, work: Work, vpds: Iterable[str]) -> None:
         """``vpds``: the trusts whose waiting files are counted."""
@@ -32,7 +32,7 @@ class Gatekeeper:
         self._vpds = tuple(vpds)
 
     async def open(self) -> int:
-        """Open what may be opened; return how many files that are."""
+        """Open the barriers that are ready, and return their number."""
         async with self._work.engine.begin() as connection:
             opened, shut = await self.heard.open(connection, self._work.metrics)
         waiting = Counter(one.vpd for one in shut)

@@ -1,4 +1,4 @@
-"""Events to desired state. Events carry state and a revision, so each write is "keep the newest"."""
+"""Folds events into desired state. Events carry state and a revision, so the highest revision wins."""
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Final, TypeVar
@@ -23,18 +23,17 @@ _APART: Final[tuple[tuple[Callable[..., Awaitable[None]], tuple[type[events.Even
     (desired.note_mirrors, (events.CompetenceMirrored,)),
     (desired.redeliver_to_others, (events.PersonEvent,)),
 )
-"""What is noted first, each in a transaction of its own.
+"""Writers that run first, each in its own transaction.
 
-A transaction locks the rows of a table at one time only, and in key order. So lanes and replicas wait for each other,
-but never in a circle.
+Each transaction locks a table's rows once and in key order, so workers and replicas cannot deadlock.
 """
 
 
 class OutboundHandlers:
-    """What ``outbound`` does with messages."""
+    """Message handlers of the ``outbound`` service."""
 
     def __init__(self, work: Work, policies: Mapping[str, AccountPolicy]) -> None:
-        """``policies``: each trust's, by VPD."""
+        """``policies`` holds each trust's account policy, by VPD."""
         self._work = work
         self._policies = policies
         self.gates = Gatekeeper(work, policies)
@@ -57,7 +56,7 @@ class OutboundHandlers:
             await self.gates.open()
 
     async def give_up(self, message: Message, queue: str, error: Exception) -> None:
-        """Dead-letter an event that can never be folded; no gate waits for it."""
+        """Dead-letter an event that can never be handled, so that no barrier waits for it."""
         await self.gates.heard.give_up(self._work, message, queue, error)
 
 

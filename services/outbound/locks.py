@@ -1,4 +1,4 @@
-"""One at a time per trust: replicas that find a trust taken leave it to whoever has it."""
+"""Per-trust advisory locks. A replica skips any trust that another has locked."""
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -11,15 +11,15 @@ from shared.db import locks
 
 @asynccontextmanager
 async def trust_lock(engine: AsyncEngine, purpose: str, vpd: str) -> AsyncIterator[bool]:
-    """Hold the lock of one purpose for one trust; yield whether it was free. It ends with its transaction."""
+    """Try to lock a trust for one purpose, and yield whether that succeeded. The lock ends with its transaction."""
     async with engine.begin() as connection:
         yield await locks.try_lock_for_transaction(connection, locks.make_outbound_key(purpose, vpd))
 
 
 class TrustLocks:
-    """The locks of one purpose for many trusts at once, on one connection.
+    """Holds the locks of one purpose for many trusts on a single connection.
 
-    Work at an LMS may take minutes. Were there a connection for each lock, the pool would have none left to work with.
+    LMS work can take minutes, and a connection for each lock would exhaust the pool.
     """
 
     def __init__(self, engine: AsyncEngine, purpose: str) -> None:
@@ -30,7 +30,7 @@ class TrustLocks:
 
     @asynccontextmanager
     async def hold(self, vpd: str) -> AsyncIterator[bool]:
-        """Hold the lock for one trust; yield whether it was free. No two tasks may ask for the same trust."""
+        """Try to lock a trust, and yield whether that succeeded. Two tasks must not request the same trust."""
         key = locks.make_outbound_key(self._purpose, vpd)
         session = await self._take(key)
         try:
@@ -84,11 +84,11 @@ class _Session:
 
     @classmethod
     async def open(cls, engine: AsyncEngine) -> "_Session":
-        """Take a connection from the pool, on which no transaction stays open."""
+        """Take a connection from the pool, in autocommit mode."""
         connection = await engine.connect()
         return cls(await connection.execution_options(isolation_level="AUTOCOMMIT"))
 
     async def end(self) -> None:
-        """Let go of all locks, whatever state the connection is in: it must not go back to the pool with them."""
+        """Release all locks by invalidating the connection, which must not return to the pool holding them."""
         await self.connection.invalidate()
         await self.connection.close()

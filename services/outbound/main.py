@@ -44,7 +44,7 @@ def make_directory(trust: TrustConfig) -> Directory | None:
 
 
 def build(context: Context, site: MakeSite = make_site) -> Component:
-    """Put the service together. ``site`` lets the embedded mode reach an LMS without a socket."""
+    """Build the service. ``site`` lets the embedded mode reach an LMS without a socket."""
     trusts = context.config.trusts
 
     def reconciled(trust: TrustConfig) -> TrustReconciler:

@@ -1,4 +1,4 @@
-"""What ``outbound`` does every night: the completion file of each trust's cut-off."""
+"""The nightly task of ``outbound``: write each trust's completion file at its cut-off."""
 
 import asyncio
 from collections.abc import Mapping
@@ -12,21 +12,22 @@ from shared.nights.duties import Duty, Night
 from shared.nights.schedule import Step
 
 SECONDS: Final = 1.0
-"""Between two looks while somebody else writes a file for the trust."""
+"""Time between retries while another process is writing the trust's file."""
 
 
 def completion_file(trust: TrustConfig, profile: Profile) -> Step | None:
-    """Return the step that writes the completion file; a trust whose profile knows no such file has none."""
+    """Return the schedule of the completion file, or None if the trust's profile has no such file."""
     return Step("completion-file", trust.completions.cut_off) if KIND in profile.kinds else None
 
 
 def duty(completions: CompletionFiles, profiles: Mapping[str, Profile]) -> Duty:
-    """Return the step: ESR is sent what waits, once for each cut-off. By hand it is sent what has come since, too."""
+    """Return the task that sends pending completions once per cut-off. A manual run also sends newer ones."""
 
     async def run(night: Night) -> dict[str, int]:
         day = int(night.day.strftime("%Y%m%d"))
         written = await completions.write(night.vpd, once_on=day)
-        while not await completions.kept(night.vpd, day):  # somebody writes on demand; if that never ends, we are late
+        # an on-demand write is running; if it never ends, this task is reported late
+        while not await completions.kept(night.vpd, day):
             await asyncio.sleep(SECONDS)
             written += await completions.write(night.vpd, once_on=day)
         if night.by_hand:

@@ -1,4 +1,4 @@
-"""What ``outbound`` holds of one person."""
+"""The personal data that ``outbound`` stores, for the subject access export."""
 
 from typing import Final
 

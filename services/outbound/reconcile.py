@@ -1,7 +1,7 @@
-"""Brings the LMSs of all trusts to the desired state, side by side: one that is slow keeps no other waiting.
+"""Brings every trust's LMS to its desired state concurrently, so that a slow one delays no other.
 
-Each is kept by one process, which is left alone with it while it shows signs of life. So what its drivers know of the
-site stays true, and nobody reads twice what takes long to read.
+Each LMS is leased to one process for as long as that process renews the lease. Its drivers' caches therefore stay
+valid, and slow reads are not repeated.
 """
 
 import asyncio
@@ -21,21 +21,23 @@ from shared.service.loops import PATIENCE
 JOB: Final = "reconcile"
 
 AT_ONCE: Final = 8
-"""Trusts that are worked on at the same time, those included whose LMS does not answer. Each needs a connection to the
-database now and then, and the pool's ten are for everything else, too."""
+"""Trusts synced at the same time, including those whose LMS is unresponsive.
+
+Each occasionally needs a database connection, and the pool of 10 also serves everything else.
+"""
 
 LOOK_SECONDS: Final = 0.5
-"""How soon work for another trust is begun while some are at work."""
+"""How soon another trust's work starts while some are in progress."""
 
 IDLE_SECONDS: Final = 2.0
-"""How soon a trust that had nothing to do is looked at again meanwhile."""
+"""How soon a trust that had nothing to do is checked again meanwhile."""
 
 LONGEST_RUN: Final = 30.0
-"""Seconds after which ``run`` returns although all that goes on goes on: that is a sign of life."""
+"""``run`` returns after this long even if tasks continue, as a liveness signal."""
 
 
 class Reconciler:
-    """Goes round all trusts. ``claim_seconds``: how long others leave a site to us without a sign of life."""
+    """Syncs all trusts in round robin. ``claim_seconds`` is how long an LMS lease lasts without renewal."""
 
     def __init__(self, work: Work, trusts: Sequence[TrustReconciler], *, claim_seconds: float = 15.0) -> None:
         self._work = work
@@ -50,15 +52,15 @@ class Reconciler:
 
     @property
     def waiting(self) -> Mapping[str, str]:
-        """The trusts whose LMS is left alone just now, and the code why."""
+        """The error code of each trust whose LMS sync is paused."""
         now = monotonic()
         return {vpd: one.circuit.code for vpd, one in self._standings.items() if not one.circuit.lets_through(now)}
 
     async def run(self) -> int:
-        """Do a round for every trust with something to do; return how many operations were made.
+        """Run a sync pass for every trust with work to do, and return the number of operations.
 
-        It ends when something was done, though others are still at work, or when nothing is left to do. Raises a
-        failure that is no LMS's; the other trusts go on meanwhile.
+        Returns as soon as one trust has done something, even if others are running, or when there is no work. Raises
+        failures that are not an LMS's; the other trusts continue.
         """
         began = monotonic()
         idle: dict[str, float] = {}
@@ -76,7 +78,7 @@ class Reconciler:
         return len(self._tasks)
 
     async def stop(self) -> None:
-        """End what is at work, and leave the sites to others at once."""
+        """Stop running tasks and release the leases at once."""
         tasks = list(self._tasks.values())
         self._tasks.clear()
         if tasks:
@@ -90,7 +92,7 @@ class Reconciler:
             await standing.go_on_keeping(connection, list(self.trusts), self._keeper, 0)
 
     async def _begin(self, *, without: Collection[str]) -> None:
-        """Have as many trusts worked on as may be at once, first those whose turn was longest ago."""
+        """Start tasks up to the concurrency limit, least recently started trusts first."""
         day, now = self._work.clock.today(), self._work.clock.now()
         asked = {vpd: one.asked(day) for vpd, one in self.trusts.items()}
         async with self._work.reading() as connection:
@@ -114,7 +116,7 @@ class Reconciler:
         await self._show_life(without=ready[places:])
 
     async def _show_life(self, *, without: Collection[str]) -> None:
-        """Go on keeping the sites that are ours, but for those that wait for a place here: another may have one."""
+        """Renew our leases, except for trusts waiting for a slot here, which another replica may have free."""
         if monotonic() < self._next_sign:
             return
         self._next_sign = monotonic() + self._claim_seconds / 3

@@ -1,4 +1,4 @@
-"""The tables of ``outbound``: what should be where, what was accepted, what waits for a person, and what left."""
+"""The tables of ``outbound``: desired state, accepted state, pending decisions and files sent."""
 
 from typing import Final
 
@@ -77,9 +77,10 @@ ACCOUNTS: Final = Table(
 REFUSED_LEARNING: Final = (
     "(state = 'refused' OR state = 'wanted' AND code <> '') AND code NOT IN ('account-suspended', 'unknown-account')"
 )
-"""SQL condition: the LMS refused an achievement for another reason than the account, with which it is wanted again.
+"""SQL condition: the LMS refused an achievement for a reason other than its account.
 
-One that is tried again is wanted, and keeps the code until the LMS has answered.
+Account-related refusals are retried with the account. A retried achievement is ``wanted`` and keeps its code until the
+LMS responds.
 """
 
 DELIVERIES: Final = Table(
@@ -109,8 +110,8 @@ COMPLETION_CASES: Final = (
 )
 """SQL condition: ESR does not hold a completion, and will not until something is corrected.
 
-A refusal counts from ESR's answer on, not from the next cut-off, which sets ``waits_for``. Left out: a day that has yet
-to come, a leaver, and what ESR holds already.
+A refusal counts from ESR's confirmation, not from the next cut-off, which sets ``waits_for``. Future dates, leavers and
+records that ESR already holds are excluded.
 """
 
 COMPLETIONS: Final = Table(
@@ -164,7 +165,7 @@ ITEMS: Final = Table(
     Index("items_by_completion", "vpd", "person_id", "key"),
     Index("items_refused", "vpd", "code", postgresql_where=text("state = 'rejected'")),
 )
-"""One record in one completion file: its own for ever. A reference stands once in a file."""
+"""One record in one completion file, never reused. A reference appears at most once in a file."""
 
 MIRRORS: Final = Table(
     "mirrors",
@@ -215,7 +216,7 @@ DELIVERED: Final = Table(
     Column("size", BigInteger, nullable=False),
     Column("delivered_at", DateTime(timezone=True), nullable=False),
 )
-"""Files that other sides hold, remembered for ever."""
+"""Files delivered to remote systems. Rows are never deleted."""
 
 HIERARCHY: Final = Table(
     "hierarchy",
@@ -301,7 +302,7 @@ SITES: Final = Table(
     Column("news_at", DateTime(timezone=True), comment="when it is asked for news next"),
     Column("looked_on", Date, comment="business day on which missing accounts were looked for"),
 )
-"""How each trust's LMS stands, for all processes alike. Moments are those of the database's clock."""
+"""The state of each trust's LMS, shared by all processes. Timestamps use the database's clock."""
 
 SITE_MEMORY: Final = Table(
     "site_memory",
@@ -311,4 +312,4 @@ SITE_MEMORY: Final = Table(
     Column("key", Text, primary_key=True, comment="chapter and key"),
     Column("said", JSONB, nullable=False),
 )
-"""What drivers remember of sites that answer nothing."""
+"""State that drivers store for sites that cannot be queried."""

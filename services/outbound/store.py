@@ -1,4 +1,4 @@
-"""Figures over the tables of ``outbound``."""
+"""Statistics over the tables of ``outbound``."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""Brings one trust's LMS to the desired state, or says how long it is to be left alone."""
+"""Brings one trust's LMS to its desired state, or sets the backoff after a failure."""
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
@@ -28,17 +28,17 @@ from shared.lms.writer_port import Finding
 from shared.transient import code_of, is_of_database, is_transient, said_of
 
 NEWS_EVERY: Final = 60.0
-"""Seconds between two looks at a site that tells later what became of something."""
+"""Time between polls of an LMS that reports results later."""
 
 QUIET_SECONDS: Final = 3600.0
-"""For how long a trust is left alone for which nothing is due. Each look asks the database a dozen questions."""
+"""Time between checks of a trust with no pending work. Each check makes about a dozen queries."""
 
 log = structlog.get_logger(__name__)
 
 
 @dataclass(slots=True)
 class Visit:
-    """What is at work at a site, made with ``credentials``. Its drivers know the site as they left it."""
+    """The drivers and sync passes for one LMS, built with ``credentials``. The drivers cache the site's state."""
 
     site: Site
     accounts: AccountsRound
@@ -47,17 +47,17 @@ class Visit:
     news: NewsDesk
     credentials: bytes
     applied: bool = False
-    """Whether the accounts follow the trust's settings of today."""
+    """Whether the trust's current account policy has been applied."""
     checked: bool = False
-    """Whether the site was looked at, and nothing was the matter since."""
+    """Whether the site's set-up was checked and nothing has failed since."""
     quiet_until: float = 0.0
-    """When to look for work although none is due: at once, until nothing was found."""
+    """When to check for work although none is due. Zero, meaning at once, until a check finds none."""
 
 
 class TrustReconciler:
-    """Closes the difference between what one trust's LMS should hold and what it was last seen to accept.
+    """Reconciles what one trust's LMS should hold with what it last accepted.
 
-    ``make_site`` and ``make_directory`` read secrets, and raise ConfigurationError when they cannot.
+    ``make_site`` and ``make_directory`` read secrets, and raise ConfigurationError if they cannot.
     """
 
     def __init__(
@@ -76,15 +76,15 @@ class TrustReconciler:
 
     @property
     def takes_jobs(self) -> bool:
-        """Whether the LMS is told who works where."""
+        """Whether job assignments are sent to the LMS."""
         return self.trust.lms.jobs_driver is not None and bool(self.trust.accounts.hierarchies)
 
     def asked(self, today: date) -> Asked:
-        """Return what the trust's work depends on."""
+        """Return the parameters that determine whether the trust has pending work."""
         return Asked(self.takes_jobs, held=self._visit is not None and self._visit.accounts.held_on == today)
 
     def wants_a_look(self, now: Standing, today: date) -> bool:
-        """Whether to visit the site although nothing is due: not looked at yet or for long, or with news perhaps."""
+        """Whether to poll an LMS with no pending work: unchecked, checked long ago, or import results expected."""
         visit, moment = self._visit, monotonic()
         return (
             visit is None
@@ -95,18 +95,18 @@ class TrustReconciler:
         )
 
     async def may_go(self, now: Standing) -> bool:
-        """Whether the site may be tried: its pause is over, or began with other credentials than today's."""
+        """Whether the LMS may be tried: its backoff has ended, or the credentials have changed since it began."""
         return now.circuit.lets_through(monotonic()) or not await fits(await self._credentials.read(), now.tried_with)
 
     async def run(self, now: Standing, keeper: str, *, due: bool) -> int:
-        """Do one round; return how many operations were made, and have ``now`` say how the site stands.
+        """Run one sync pass, update ``state``, and return the number of operations.
 
-        ``keeper``: this process, which has the site to itself. ``due``: whether there is work, as far as is known.
-        Raises what is not the LMS's failure.
+        ``holder_id`` identifies this process, which holds the lease. ``due`` is whether work is known to be pending.
+        Raises failures that are not the LMS's.
         """
         credentials = await self._credentials.read()
         if self._visit and (now.keeper != keeper or self._visit.credentials != credentials):
-            await self.leave()  # others have worked there since: what our drivers know may not be so any more
+            await self.leave()  # another process has held the lease, or the credentials changed, so caches may be stale
         now.keeper = keeper
         if not now.circuit.lets_through(monotonic()):
             if await fits(credentials, now.tried_with):
@@ -117,7 +117,7 @@ class TrustReconciler:
         except Exception as error:
             circuit = self._pause(now, error)
             if circuit is None:
-                raise  # the LMS is not to be left alone because our own database failed
+                raise  # do not back off from the LMS when our own database has failed
             now.circuit = circuit
             if self._visit is not None:
                 self._visit.checked = self._visit.checked and isinstance(error, LmsBusyError)
@@ -131,13 +131,13 @@ class TrustReconciler:
         return 0
 
     async def leave(self) -> None:
-        """Forget what is known of the site, and let go of connections."""
+        """Discard the cached site state and close its connections."""
         visit, self._visit = self._visit, None
         if visit is not None:
             await visit.site.close()
 
     def _pause(self, now: Standing, error: Exception) -> Circuit | None:
-        """Return for how long to leave the site alone after an error, or None when the error is not the LMS's."""
+        """Return the circuit state to use after an error, or None if the error is not the LMS's."""
         if isinstance(error, LmsBusyError):
             return now.circuit.slowed(monotonic(), error.code, error.retry_after_seconds)
         if isinstance(error, LmsMisconfiguredError | ConfigurationError):
@@ -154,7 +154,7 @@ class TrustReconciler:
         return now.circuit.opened(monotonic(), f"{error.code} {error.finding}".strip(), error.retry_after_seconds)
 
     async def _round(self, now: Standing, credentials: bytes, *, due: bool) -> int:
-        """Look at the site, and do what there is to do."""
+        """Check the site, then do any pending work."""
         if self._visit is None:
             self._visit = await self._begin(now, credentials)
         visit = self._visit
@@ -174,14 +174,14 @@ class TrustReconciler:
         return done
 
     async def _work_on(self, visit: Visit) -> int:
-        """Do each part in turn. One that has to wait (a file not collected yet) does not keep the others waiting."""
+        """Run each part in turn. One that must wait, such as for a file to be collected, does not block the rest."""
         done = 0
         busy: LmsBusyError | None = None
         for part in visit.parts:
             try:
                 done += await part()
             except LmsBusyError as error:
-                if error.retry_after_seconds is not None:  # that is about the whole site
+                if error.retry_after_seconds is not None:  # this applies to the whole site
                     raise
                 busy = error
         if not done and visit.learning is not None:
@@ -191,7 +191,7 @@ class TrustReconciler:
         return done
 
     async def _begin(self, now: Standing, credentials: bytes) -> Visit:
-        """Make everything anew. Raises ConfigurationError."""
+        """Create a new session. Raises ConfigurationError."""
         directory, site = self._make_directory(), await self._make_site()
         if site.way is not None:
             site.way.go_on(None if now.calls_until is None else now.calls_until - monotonic())
@@ -203,7 +203,7 @@ class TrustReconciler:
         return Visit(site, accounts, parts, learning, NewsDesk(self._work, self.trust.vpd, site.channels), credentials)
 
     async def _look_at_the_site(self, visit: Visit, now: Standing) -> None:
-        """Ask every driver whether the site would keep what it is sent. Raises LmsMisconfiguredError."""
+        """Have every driver check that the site would store what it is sent. Raises LmsMisconfiguredError."""
         if not visit.applied:
             await policies.apply_changes(self._work.engine, self.trust)
             visit.applied = True

@@ -11,7 +11,7 @@ from shared.lms.account_settings import FieldMapping
 from shared.lms.writer_port import Account, HierarchyItem, JobAssignment, ProfileField
 
 NO_MAIL_DOMAIN: Final = "no-mail.invalid"
-"""An LMS demands an address; ``.invalid`` can never be delivered to (RFC 2606)."""
+"""An LMS requires an e-mail address, and ``.invalid`` is never deliverable (RFC 2606)."""
 
 AT_ONCE: Final = date.min
 
@@ -28,10 +28,10 @@ def idnumber(vpd: str, key: str) -> str:
 
 
 def closes_on(person: Person, policy: AccountPolicy) -> date | None:
-    """Return the first day on which the person's account should be closed; None while it stays open.
+    """Return the first day on which the person's account should be suspended, or None if it stays active.
 
-    Whoever never was an employee (a withdrawn applicant, somebody out of the trust's restriction) and a record that
-    another one stands for are closed at once; a leaver after the last day and the trust's days of grace.
+    Withdrawn applicants, people outside the trust's restriction and duplicate records are suspended at once. A leaver
+    is suspended after their last day and the trust's grace period.
     """
     if person.state in ("unknown", "out_of_scope") or person.same_as:
         return AT_ONCE
@@ -43,9 +43,9 @@ def closes_on(person: Person, policy: AccountPolicy) -> date | None:
 
 
 def wanted_account(vpd: str, person: Person, policy: AccountPolicy, day: date, directory_name: str = "") -> Account:
-    """Return the account a person should have on a business day. ``directory_name``: what their directory calls them.
+    """Return the account a person should have on a business day, given their user name in the directory.
 
-    ESR's rule: from the conditional offer on a temporary account, with hire a permanent one under the same key.
+    ESR's rule: a temporary account from the conditional offer, and a permanent one with the same key from hire.
     """
     key = idnumber(vpd, person.person_id)
     closes = closes_on(person, policy)
@@ -69,11 +69,11 @@ def wanted_account(vpd: str, person: Person, policy: AccountPolicy, day: date, d
 
 
 def as_owned(wanted: Account, seen: Account | None, matched: str) -> Account:
-    """Return the wanted account with what belongs to somebody else already.
+    """Adjust the desired account for an existing account's login, or for a clash with another account.
 
-    An account that was there before keeps its user name and its way to log in: its owner would be locked out.
-    ``matched`` is ``own`` where another account has the name or the address, and an operator has said that it is
-    somebody else's: then the person gets ones of their own.
+    A pre-existing account keeps its user name and authentication method, or its owner would be locked out. ``matched``
+    is ``own`` if an operator decided that the account with this name or e-mail address is someone else's; the person
+    then gets generated ones.
     """
     if matched in ("linked", "asked") and seen is not None:
         return replace(wanted, username=seen.username, auth=seen.auth)
@@ -97,7 +97,7 @@ def wanted_jobs(vpd: str, person: Person, policy: AccountPolicy) -> dict[str, Jo
 
 
 def ended_jobs(seen: Mapping[str, JobAssignment], person: Person) -> dict[str, JobAssignment]:
-    """Return the jobs of a closed account: they stay, for the record, and show their last day."""
+    """Return the jobs of a suspended account. They are retained for the record, with an end date."""
     from_seen = {}
     for key, job in seen.items():
         end = job.end or person.termination_date
@@ -116,10 +116,10 @@ def ended_jobs(seen: Mapping[str, JobAssignment], person: Person) -> dict[str, J
 
 
 def wanted_item(vpd: str, said: HierarchyChanged) -> HierarchyItem | None:
-    """Return the hierarchy item an organisation or position should be; None for one that is no more.
+    """Return the desired hierarchy item for an organisation or position, or None if it has ended.
 
-    Nothing of a hierarchy is deleted: job assignments would lose it without a word (seen in Totara). Positions stand
-    side by side; which organisation they belong to is told by the job assignments.
+    Hierarchy items are never deleted, because Totara silently removes them from job assignments. Positions are not
+    nested; job assignments link them to organisations.
     """
     if not said.active or not said.name:
         return None

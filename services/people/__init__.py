@@ -1,1 +1,1 @@
-"""Who is applicant, employee or leaver today, and what account each should have."""
+"""Derives who is an applicant, an employee or a leaver today, and so which account each should have."""

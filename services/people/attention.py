@@ -1,4 +1,4 @@
-"""What operators have to decide about people."""
+"""Reports decisions about people that are waiting for an operator."""
 
 from collections.abc import Sequence
 from datetime import datetime

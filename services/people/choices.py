@@ -1,4 +1,4 @@
-"""The SQL of restrictions as applied, and of what operators did."""
+"""Queries for applied restrictions and the audit of operator actions."""
 
 from collections.abc import Iterable
 from datetime import datetime
@@ -13,10 +13,9 @@ from shared.service.credentials import describe_credential
 
 
 async def applied(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, PeopleSettings]:
-    """Return the restriction applied in each trust that has one.
+    """Return each trust's applied restriction, if any, locked against changes until the transaction ends.
 
-    Until this transaction ends none of them changes: whoever is derived under the old one is then in the list of those
-    to be derived again under the new one.
+    Everyone derived under the old restriction is therefore queued when a new one is applied.
     """
     rows = await connection.execute(_HOLD, {"vpds": sorted(set(vpds))})
     return {row.vpd: settings_of(row.content) for row in rows}
@@ -25,23 +24,23 @@ async def applied(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str,
 async def apply_first(
     connection: AsyncConnection, vpd: str, settings: PeopleSettings, who: str, why: str, at: datetime, *, ni: bool
 ) -> None:
-    """Note a trust's first restriction, and whether NI numbers are told; nothing happens where there is one."""
+    """Store a trust's first restriction and NI number setting, unless it already has one."""
     said = {"vpd": vpd, "content": content_of(settings), "who": who, "why": why, "at": at, "ni": ni}
     await connection.execute(_FIRST, said)
 
 
 async def tell_ni_numbers(connection: AsyncConnection, vpd: str, *, told: bool) -> bool:
-    """Note for a trust whether NI numbers are told; return whether that has changed."""
+    """Store whether a trust's events include NI numbers. Return whether that changed."""
     return bool((await connection.execute(_TELL_NI_NUMBERS, {"vpd": vpd, "ni": told})).rowcount)
 
 
 async def current(connection: AsyncConnection, vpd: str) -> Row[Any] | None:
-    """Return what is applied, since when, by whom and why."""
+    """Return the applied restriction, with when, by whom and why it was applied."""
     return (await connection.execute(select(RESTRICTIONS).where(RESTRICTIONS.c.vpd == vpd))).first()
 
 
 async def lock(connection: AsyncConnection, vpd: str) -> PeopleSettings:
-    """Wait for whoever derives under the restriction of a trust that has one, and return it."""
+    """Lock a trust's existing restriction, waiting for derivations in progress, and return it."""
     query = select(RESTRICTIONS.c.content).where(RESTRICTIONS.c.vpd == vpd).with_for_update()
     return settings_of(await connection.scalar(query))
 
@@ -49,7 +48,7 @@ async def lock(connection: AsyncConnection, vpd: str) -> PeopleSettings:
 async def replace(
     connection: AsyncConnection, vpd: str, settings: PeopleSettings, who: str, why: str, at: datetime
 ) -> None:
-    """Put a restriction in the place of the one applied, which the caller has locked."""
+    """Replace the applied restriction. The caller must have locked it."""
     said = {"vpd": vpd, "content": content_of(settings), "who": who, "why": why, "at": at}
     await connection.execute(_REPLACE, said)
 
@@ -64,13 +63,13 @@ async def note(
     at: datetime,
     content: dict[str, Any],
 ) -> None:
-    """Write down what an operator did."""
+    """Record an operator's action in the audit history."""
     row = {"vpd": vpd, "at": at, "who": who, "action": action, "subject": subject, "why": why, "content": content}
     await connection.execute(insert(ACTIONS).values(row))
 
 
 async def history(connection: AsyncConnection, vpd: str, actions: Iterable[str]) -> list[dict[str, Any]]:
-    """Return what operators did in a trust, oldest first."""
+    """Return a trust's audit history, oldest first."""
     query = select(ACTIONS).where(ACTIONS.c.vpd == vpd, ACTIONS.c.action.in_(list(actions))).order_by(ACTIONS.c.id)
     return [
         {"at": row.at.isoformat(), "action": row.action, "subject": row.subject, "who": row.who, "why": row.why}
@@ -80,12 +79,12 @@ async def history(connection: AsyncConnection, vpd: str, actions: Iterable[str])
 
 
 def settings_of(content: Any) -> PeopleSettings:  # noqa: ANN401 - JSON
-    """Return a restriction from JSON; a newer release may have said more in it."""
+    """Parse a stored restriction, ignoring fields added by a newer release."""
     return PeopleSettings.model_validate(content, extra="ignore")
 
 
 def content_of(settings: PeopleSettings) -> str:
-    """Return a restriction as JSON, without what is not said."""
+    """Return a restriction as JSON, omitting defaults."""
     return settings.model_dump_json(exclude_defaults=True)
 
 

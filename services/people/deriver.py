@@ -1,7 +1,7 @@
-"""Facts to derived people and places, differences to events: what messages, days and operators have in common.
+"""Derives people and org units from facts and publishes the changes, for messages, ticks and commands.
 
-Facts are committed before anything is derived from them, so of two replicas that each hold half of what is known the
-later one sees all. Rows are locked in the same order everywhere: restrictions, places, the queue, people, pairs.
+Facts are committed before deriving, so if two replicas each receive half of the facts, the later one sees them all.
+Rows are always locked in the same order: restrictions, org units, the queue, people, pairs.
 """
 
 from collections.abc import Iterable, Mapping
@@ -32,16 +32,16 @@ from shared.facts import Fact, Version
 NO_CAUSE: Final = Cause("", "", 0)
 
 FIRST: Final = ("bridge.yaml", "the first one")
-"""Who applied a trust's first restriction, and why."""
+"""The actor and reason recorded for a trust's first restriction."""
 
 Facts = Mapping[PersonKey, list[Fact]]
 
 _GONE: Final = Place(Item(), Version("", 0, 0))
-"""A place of which no file says anything any more."""
+"""An org unit with no remaining facts."""
 
 
 class Deriver:
-    """Derives people and places within a unit of work."""
+    """Derives people and org units within a unit of work."""
 
     def __init__(self, work: Work, config: BridgeConfig, facts: FactStore) -> None:
         self._work = work
@@ -49,7 +49,7 @@ class Deriver:
         self._facts = facts
 
     def settings(self, vpd: str) -> PeopleSettings:
-        """Return what ``bridge.yaml`` says of a trust's people: everyone, where it serves none of that name."""
+        """Return a trust's people settings from ``bridge.yaml``. An unconfigured trust includes everyone."""
         trust = self._config.last_said_of(vpd)
         return trust.people if trust else PeopleSettings()
 
@@ -58,19 +58,19 @@ class Deriver:
         return Rules(Restriction(settings), self._tells_ni_numbers(vpd))
 
     async def follow(self, vpds: Iterable[str]) -> int:
-        """Have everyone of trusts derived again that need NI numbers since their settings changed, or no longer do.
+        """Queue everyone in the trusts whose need for NI numbers has changed. Return the number queued.
 
-        Full files do not bring that about: what they repeat is not derived from. Return how many people there are.
+        Full files would not do this, because repeated records are not derived again.
         """
         people = 0
-        for vpd in sorted(vpds):  # one after the other: whoever derives for a trust waits meanwhile
+        for vpd in sorted(vpds):  # one at a time, because each blocks derivation for its trust
             async with self._work.engine.begin() as connection:
                 if await choices.tell_ni_numbers(connection, vpd, told=self._tells_ni_numbers(vpd)):
                     people += await store.enqueue_trust(connection, vpd)
         return people
 
     async def hold(self, unit: Unit, vpds: Iterable[str]) -> dict[str, Rules]:
-        """Return the rules of trusts, which do not change until the unit ends. The first restriction is applied now."""
+        """Return these trusts' rules, locked until the unit of work ends. Applies a first restriction if needed."""
         wanted = sorted(set(vpds))
         held = await choices.applied(unit.connection, wanted)
         missing = [vpd for vpd in wanted if vpd not in held]
@@ -82,12 +82,12 @@ class Deriver:
         return {vpd: self.rules(vpd, said) for vpd, said in held.items()}
 
     async def apply_first(self, unit: Unit, vpd: str, said: PeopleSettings) -> None:
-        """Apply a trust's first restriction; nothing happens where there is one."""
+        """Apply a trust's first restriction, unless it already has one."""
         at, ni = self._work.clock.now(), self._tells_ni_numbers(vpd)
         await choices.apply_first(unit.connection, vpd, said, *FIRST, at, ni=ni)
 
     async def people(self, unit: Unit, rules: Mapping[str, Rules], causes: Mapping[PersonKey, Cause]) -> None:
-        """Derive these people again and tell what changed; ``rules`` are of all their trusts."""
+        """Re-derive these people and publish the changes. ``rules`` must cover all their trusts."""
         if not causes:
             return
         groups, held = await self._lock(unit, causes)
@@ -103,7 +103,7 @@ class Deriver:
         await suspect(unit, self._facts, changed, {key: one.cause for key, one in derived.items()}, day)
 
     async def derive(self, unit: Unit, rules: Mapping[str, Rules], facts: Facts, day: date) -> dict[PersonKey, Derived]:
-        """Derive people from their facts and from the places these name. Nothing is stored or told."""
+        """Derive people from their facts and org units, without storing or publishing anything."""
         wanted = {(vpd, *at) for (vpd, _), said in facts.items() for at in places_of(said)}
         by_trust: dict[str, dict[tuple[str, str], Place]] = {}
         for (vpd, kind, key), place in (await places.derive_places(unit.connection, wanted, day)).items():
@@ -114,7 +114,7 @@ class Deriver:
         }
 
     async def items(self, unit: Unit, causes: Mapping[PlaceKey, Cause]) -> None:
-        """Derive these places again, tell what changed, and have those derived again who stand in them."""
+        """Re-derive these org units, publish the changes and queue the people in them."""
         if not causes:
             return
         held = await places.lock_items(unit.connection, causes)
@@ -140,7 +140,7 @@ class Deriver:
     async def _lock(
         self, unit: Unit, causes: Iterable[PersonKey]
     ) -> tuple[dict[PersonKey, tuple[str, ...]], dict[PersonKey, Held]]:
-        """Lock people and all records of the same humans."""
+        """Lock people together with all their confirmed duplicate records."""
         keys = set(causes)
         while True:
             held = await store.lock(unit.connection, keys)
@@ -148,11 +148,11 @@ class Deriver:
             members = {(vpd, one) for (vpd, _), group in groups.items() for one in group}
             if members <= keys:
                 return groups, held
-            keys |= members  # rare; should two replicas wait for each other now, the database sends one of them back
+            keys |= members  # rare; if two replicas now deadlock, the database aborts one of them
 
 
 def _stand_in(derived: dict[PersonKey, Derived], groups: Mapping[PersonKey, tuple[str, ...]]) -> None:
-    """Tell of each record of a human who has several which of them stands for the human."""
+    """Set ``same_as`` on each duplicate record to its group's primary record."""
     for (vpd, person_id), members in groups.items():
         group = [derived[vpd, one] for one in members]
         chosen = stands_for([one.person for one in group])
@@ -164,7 +164,7 @@ def _stand_in(derived: dict[PersonKey, Derived], groups: Mapping[PersonKey, tupl
 
 
 def _announce(unit: Unit, key: PersonKey, before: Person, derived: Derived, identity: Identity) -> Row:
-    """Emit the event that tells of the change, if any, and return the row to store."""
+    """Emit the event for any change, and return the row to store."""
     event = difference(before, derived.person)
     changed = event is not None or before.state != derived.person.state
     person = revised(derived.person, before.revision + 1 if changed else before.revision)
@@ -179,9 +179,9 @@ def _cause(place: Place, said: Cause) -> Cause:
 
 
 def _announce_item(unit: Unit, key: PlaceKey, before: HeldItem, item: Item, cause: Cause) -> HeldItem:
-    """Emit the event that tells of the change, if any, and return the item to store.
+    """Emit the event for any change, and return the item to store.
 
-    What is gone is told under its last name; what has never begun is not told.
+    A deleted unit is published under its last name. One that has never been active is not published.
     """
     told = item if item.name else msgspec.structs.replace(before.item, active=False)
     if told.shown == before.item.shown or not (told.active or before.revision):

@@ -1,4 +1,4 @@
-"""What operators decide about people: which of them a trust wants, and which records are one human."""
+"""Operator commands for people: apply a restriction, and decide on duplicate records."""
 
 from typing import Any, Final, Literal
 
@@ -16,11 +16,11 @@ Decision = Literal["same", "different", "undo"]
 _STATES: Final[dict[Decision, pairs.State]] = {"same": "same", "different": "different", "undo": "open"}
 
 STEP: Final = 1_000
-"""People whose facts are in memory at once while an effect is worked out."""
+"""People whose facts are in memory at once during a preview."""
 
 
 class Desk:
-    """Looks at and acts on people in one person's name; everything done is written down with who and why."""
+    """Carries out operator commands on people. Each change is audited with who made it and why."""
 
     def __init__(self, work: Work, deriver: Deriver, facts: FactStore) -> None:
         self._work = work
@@ -28,9 +28,9 @@ class Desk:
         self._facts = facts
 
     async def decide(self, vpd: str, one: str, other: str, decision: Decision, who: str, why: str) -> dict[str, Any]:
-        """Say that two records are the same human, or are not, or take that back. Raises DecisionError.
+        """Decide that two records are the same person or are not, or undo that. Raises DecisionError.
 
-        Both are derived again at once, and nothing is merged: one of them stands for the human from now on.
+        Both are re-derived at once. Nothing is merged: one becomes the primary record.
         """
         _needs_a_reason(who, why)
         if one == other:
@@ -51,9 +51,9 @@ class Desk:
         return {"person_id": key[1], "other_person_id": key[2], "state": _STATES[decision]}
 
     async def restriction(self, vpd: str, limit: int) -> dict[str, Any]:
-        """Return the restriction that is applied, the one that waits, and whom that would change and how.
+        """Return the applied restriction, any pending one, and a preview of its effect.
 
-        The effect is worked out for today and not applied; up to ``limit`` person IDs are named for each change.
+        The preview is for today, and lists up to ``limit`` person IDs for each change.
         """
         async with self._work.unit() as unit:
             await self._deriver.hold(unit, [vpd])
@@ -71,7 +71,7 @@ class Desk:
         }
 
     async def restrict(self, vpd: str, who: str, why: str) -> dict[str, Any]:
-        """Apply the restriction that waits; everyone is derived again soon. Raises DecisionError when none waits."""
+        """Apply the pending restriction and queue everyone. Raises DecisionError if none is pending."""
         _needs_a_reason(who, why)
         said, at = self._deriver.settings(vpd), self._work.clock.now()
         async with self._work.unit() as unit:
@@ -86,7 +86,7 @@ class Desk:
         return {"applied": content, "people": people}
 
     async def _lock_known(self, unit: Unit, both: dict[PersonKey, Any]) -> None:
-        """Lock two people, and refuse when a file has never spoken of one of them."""
+        """Lock two people. Raises DecisionError unless both have appeared in a file."""
         known = {row for row in both if await store.person(unit.connection, *row)}
         if len(known) < len(both):
             raise DecisionError("no file has brought both of these people")

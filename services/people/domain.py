@@ -1,7 +1,7 @@
-"""Who a person is on a business day, derived from all that was said about them. No I/O here.
+"""Derives a person's state on a business day from all of their facts. No I/O.
 
-What a person *is* is a pure function of the slices in force, the places they work in, what the trust wants, and the
-day; events are the difference between two such derivations (``transitions``).
+The state is a pure function of the current date slices, the person's org units, the trust's rules and the day. Events
+are the difference between two derivations (``transitions``).
 """
 
 from collections.abc import Sequence
@@ -29,7 +29,7 @@ from shared.facts import Fact
 
 @dataclass(frozen=True, slots=True)
 class _Said:
-    """Everything ESR said of one person, and the day that is asked about."""
+    """One person's ESR records, and the day to derive for."""
 
     current: PersonSlice
     live: Sequence[AssignmentSlice]
@@ -41,9 +41,9 @@ class _Said:
 def derive(
     person_id: str, facts: Sequence[Fact], day: date, places: Places = NOWHERE, rules: Rules = ANYONE
 ) -> Derived:
-    """Derive a person from their live facts as of ``day``. Facts of other entities are not looked at.
+    """Derive a person from their live facts as of ``day``, ignoring facts of other entities.
 
-    ``places`` holds the positions and organisations that ``places_of`` names, as of the same day.
+    ``places`` holds the positions and organisations that the facts refer to, as of the same day.
     """
     listed = of_kind(facts, "non_staff", NonStaff)
     if listed:
@@ -86,7 +86,7 @@ def _describe(said: _Said, rules: Rules) -> events.Person:
 
 
 def _at_work(person: events.Person, said: _Said) -> events.Person:
-    """Add what the assignment says that stands for the person, and the jobs of an employee."""
+    """Add the details of the person's main assignment, and an employee's jobs."""
     main, places = main_of(said.live, person.state), said.places
     if main is None or person.state not in ("applicant", "employee", "leaver"):
         return person
@@ -126,9 +126,9 @@ def _applies(said: _Said) -> bool:
 
 
 def _judged(said: _Said, state: str) -> list[AssignmentSlice]:
-    """The assignments a restriction looks at. A leaver's are all they have had: what is over is still theirs.
+    """Return the assignments that a restriction is tested against.
 
-    An employee between two jobs is judged by the last one.
+    For a leaver that is every assignment they have had. For an employee between jobs it is the last one.
     """
     begun = [one for one in said.assignments if one.of_employment and one.effective_start <= said.day]
     if state == "leaver":
@@ -139,14 +139,14 @@ def _judged(said: _Said, state: str) -> list[AssignmentSlice]:
 
 
 def _current(people: Sequence[PersonSlice], day: date) -> PersonSlice | None:
-    """The slice in force on ``day``; before the first one begins the person is not known yet."""
+    """Return the slice that applies on ``day``, or None before the first one begins."""
     begun = [one for one in people if one.effective_start <= day]
     in_force_now = [one for one in begun if day <= one.effective_end]
     return max(in_force_now or begun, key=lambda one: one.effective_start, default=None)
 
 
 def _due(people: Sequence[PersonSlice], assignments: Sequence[AssignmentSlice], day: date) -> date | None:
-    """The next day on which a slice begins, or the day after one ends: the derivation may differ from then on."""
+    """Return the next day on which the derivation may change: a slice's start, or the day after its end."""
     slices: list[PersonSlice | AssignmentSlice] = [*people, *assignments]
     days = {one.effective_start for one in slices}
     days |= {one.effective_end + timedelta(days=1) for one in slices if one.effective_end < END_OF_TIME}

@@ -1,7 +1,7 @@
-"""Record messages to facts, and facts to whatever follows from them; see ``deriver``.
+"""Message handlers: store records as facts, then derive from them; see ``deriver``.
 
-Facts are committed first and derived from afterwards, in a second transaction. A crash in between loses nothing: the
-messages are not acknowledged yet and come again.
+Facts are committed first and derived in a second transaction. A crash in between loses nothing, because the
+unacknowledged messages are redelivered.
 """
 
 from collections.abc import Mapping, Sequence
@@ -29,17 +29,17 @@ from shared.messaging.message import Message
 from shared.records import Batch, Record
 
 Owners = Mapping[tuple[str, str, str], set[PersonKey]]
-"""Whose facts are, by trust, entity and key."""
+"""The owners of facts, by trust, entity and key."""
 
 QUEUE: Final = "people.records"
 BUNDLES_QUEUE: Final = "people.bundles"
 
 TICK_PEOPLE: Final = 500
-"""People, or places, derived again in one transaction of the daily tick."""
+"""People or org units re-derived in one transaction of the daily tick."""
 
 
 class PeopleHandlers:
-    """What ``people`` does with messages and with the passing of days."""
+    """Message handlers and daily tick of the ``people`` service."""
 
     def __init__(self, work: Work, config: BridgeConfig) -> None:
         self._work = work
@@ -49,7 +49,7 @@ class PeopleHandlers:
         self._to_follow = {trust.vpd for trust in config.trusts}
 
     async def on_records(self, messages: Sequence[Message]) -> None:
-        """Store a batch of records, then derive the people and places they concern."""
+        """Store a batch of records, then derive the affected people and org units."""
         batch = records.sort_out(messages, fact_of, deletion_of)
         async with self._work.reading() as connection:
             former = await self._owners(connection, batch.facts)
@@ -68,7 +68,7 @@ class PeopleHandlers:
                 unit.dead_letter(message, QUEUE, fault)
 
     async def tick(self, vpd: str = "") -> int:
-        """Derive again what a day has come for and who waits, some at a time, of one trust or of all; say how many."""
+        """Re-derive a batch of due and queued items for one trust or all. Return their number."""
         if self._to_follow:  # changed settings come with new handlers
             await self.deriver.follow(self._to_follow)
             self._to_follow.clear()
@@ -88,18 +88,18 @@ class PeopleHandlers:
         return len(items) + len(keys) + len(waiting)
 
     async def _owners(self, connection: AsyncConnection, said: Sequence[tuple[Record, Fact]]) -> Owners:
-        """Return whose assignments are said to be: one may be corrected to be somebody else's.
+        """Return the owners of assignments, which a correction may move to another person.
 
-        Asked before and after the facts are committed: another replica may commit in between.
+        Called before and after committing the facts, because another replica may commit in between.
         """
         return await self._facts.owners(connection, [fact for _, fact in said if fact.entity == "assignment"])
 
     async def _concerned(
         self, unit: Unit, batch: Batch, told: Sequence[tuple[Record, Fact]], former: Owners
     ) -> dict[PersonKey, Cause]:
-        """Return whom this batch concerns, each with the newest file that took something of theirs away.
+        """Return the people this batch affects, each with the newest file that removed one of their facts.
 
-        ``told``: the facts that are more than repeated. ``former``: whose the assignments were before.
+        ``changed_facts`` excludes repeats. ``former`` holds the assignments' previous owners.
         """
         causes = {(fact.vpd, fact.owner): NO_CAUSE for _, fact in told if fact.owner}
         newest = _newest(batch)
@@ -123,7 +123,7 @@ def _newest(batch: Batch) -> dict[str, Cause]:
 
 
 def _places(batch: Batch, told: Sequence[tuple[Record, Fact]]) -> dict[PlaceKey, Cause]:
-    """Return the positions and organisations that a batch changes, each with the newest file that speaks of it."""
+    """Return the positions and organisations that a batch changes, each with its newest file."""
     found: dict[PlaceKey, Cause] = {}
     said: list[Fact | Deletion] = [*(fact for _, fact in told), *(gone for _, gone in batch.deletions)]
     for one in said:

@@ -21,7 +21,7 @@ NAME = "people"
 
 
 def build(context: Context) -> Component:
-    """Put the service together."""
+    """Build the service."""
     people = PeopleHandlers(context.work, context.config)
     bundles = known.Known(NAME, context.work)
     nights = Nights(context.work, context.config.trusts, [new_day(people.tick, context.work.forget)], METADATA)

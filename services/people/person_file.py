@@ -1,4 +1,4 @@
-"""What ``people`` holds of one person."""
+"""The personal data that ``people`` stores, for the subject access export."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""The SQL of positions and organisations, and of the people who stand in them."""
+"""Queries for org units (positions and organisations) and the people assigned to them."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
@@ -19,14 +19,14 @@ PlaceKey = tuple[str, str, str]
 
 
 class HeldItem(msgspec.Struct, frozen=True, gc=False):
-    """An item as stored, and how often what is told of it has changed."""
+    """A stored item and the number of times its published fields have changed."""
 
     item: Item
     revision: int
 
 
 async def derive_places(connection: AsyncConnection, keys: Iterable[PlaceKey], day: date) -> dict[PlaceKey, Place]:
-    """Derive places from their live facts as of ``day``; places that no file has brought are left out."""
+    """Derive org units from their live facts as of ``day``, omitting those with no facts."""
     ordered = sorted(set(keys))
     if not ordered:
         return {}
@@ -39,7 +39,7 @@ async def derive_places(connection: AsyncConnection, keys: Iterable[PlaceKey], d
 
 
 async def lock_items(connection: AsyncConnection, keys: Iterable[PlaceKey]) -> dict[PlaceKey, HeldItem]:
-    """Lock items in key order, making rows for new ones, and return each as stored."""
+    """Lock items in key order, creating rows for new ones, and return each as stored."""
     columns = _columns(sorted(set(keys)))
     await connection.execute(_CREATE, columns)
     rows = await connection.execute(_LOCK, columns)
@@ -56,13 +56,13 @@ async def save_items(connection: AsyncConnection, rows: Sequence[tuple[PlaceKey,
 
 
 async def due_items(connection: AsyncConnection, day: date, limit: int, vpd: str = "") -> list[PlaceKey]:
-    """Return items, of one trust or of whichever, that may have changed by ``day``."""
+    """Return items, of one trust or of all, that may have changed by ``day``."""
     said = {"day": day, "limit": limit, "vpd": vpd}
     return [(row.vpd, row.kind, row.key) for row in await connection.execute(_DUE, said)]
 
 
 async def enqueue_standing(connection: AsyncConnection, changed: Mapping[PlaceKey, Cause]) -> None:
-    """Have everyone derived again whose facts name one of these places."""
+    """Queue everyone whose facts refer to one of these org units."""
     for kind, statement in _STANDING.items():
         keys = sorted(key for key in changed if key[1] == kind)
         if keys:

@@ -1,4 +1,4 @@
-"""From record messages to facts and deletions. What cannot be derived from later is refused now."""
+"""Converts records into facts and deletions, rejecting now anything that could not be derived later."""
 
 from collections.abc import Callable
 from typing import Final
@@ -25,7 +25,7 @@ _KEYS: Final = {
 
 
 def deletion_of(record: Record) -> Deletion:
-    """Return what a record deletes: all that was said under its key. Raises RecordError."""
+    """Return the deletion of every fact with the record's key. Raises RecordError."""
     return Deletion(record.message.vpd, record.entity, _key(record), record.version)
 
 
@@ -84,11 +84,11 @@ _READ: Final[dict[str, Callable[[Record], tuple[str, str]]]] = {
     "organisation": _organisation,
     "non_staff": _non_staff,
 }
-"""By entity: who a record is about, and which of the date slices of its key it is."""
+"""By entity, a function that returns a record's owner and the start of its date slice."""
 
 
 def _of_esr(person_id: str) -> str:
-    """An ID that begins like those of non-staff would be taken for one of them, and never be told of to ESR."""
+    """Reject an ESR person ID with the non-staff prefix, whose completions would never be sent to ESR."""
     if person_id.startswith(NON_STAFF_PREFIX):
         raise RecordError(RecordCode.R107, f"person_id begins with '{NON_STAFF_PREFIX}', which is kept for non-staff")
     return person_id

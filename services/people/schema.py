@@ -97,9 +97,9 @@ ACTIONS: Final = Table(
     Column("content", JSONB, nullable=False),
 )
 
-# Of whom does a change of a place concern, and who may be the same human: answered from facts, which are committed
-# before anything is derived from them, so that of two replicas the later one sees the other's half. The entity is not
-# asked for: without statistics the planner might take that for a reason to read a trust's whole part of the table.
+# These indexes find the people in an org unit and possible duplicates. They are on facts, which are committed before
+# deriving, so the later of two replicas sees the other's. Queries omit the entity: without statistics, it could lead
+# the planner to scan all of a trust's rows.
 PLACES: Final = {"position": "position_id", "organisation": "organisation_id"}
 
 Index(

@@ -1,4 +1,4 @@
-"""The SQL of derived people, and of the queue of those to be derived again."""
+"""Queries for derived people, and the queue of people to re-derive."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
@@ -24,7 +24,7 @@ _NOBODY: Final = Cause("", "", 0)
 
 
 class Held(msgspec.Struct, frozen=True, gc=False):
-    """A person as last derived and stored, and the digest of the identity that was compared with others."""
+    """A person as last derived and stored, with the identity digest used for duplicate detection."""
 
     person: Person
     identity: str
@@ -43,12 +43,12 @@ class Row(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def said(self) -> Held:
-        """What will be held of the person once this is stored."""
+        """This row as it will be loaded once stored."""
         return Held(self.person, self.identity, self.file_no, self.due)
 
 
 async def lock(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, Held]:
-    """Lock people in key order, making rows for new ones, and return each as last derived."""
+    """Lock people in key order, creating rows for new ones, and return each as last derived."""
     columns = columns_of(keys)
     await connection.execute(_CREATE, columns)
     rows = await connection.execute(_LOCK, columns)
@@ -79,7 +79,7 @@ async def save(connection: AsyncConnection, rows: Sequence[Row]) -> None:
 
 
 async def due(connection: AsyncConnection, day: date, limit: int, vpd: str = "") -> list[PersonKey]:
-    """Return people, of one trust or of whichever, whose derivation may have changed by ``day``."""
+    """Return people, of one trust or of all, whose derivation may have changed by ``day``."""
     query = select(PEOPLE.c.vpd, PEOPLE.c.person_id).where(PEOPLE.c.due <= day).order_by(PEOPLE.c.due).limit(limit)
     if vpd:
         query = query.where(PEOPLE.c.vpd == vpd)
@@ -87,12 +87,12 @@ async def due(connection: AsyncConnection, day: date, limit: int, vpd: str = "")
 
 
 async def queued(connection: AsyncConnection, limit: int, vpd: str = "") -> list[PersonKey]:
-    """Return people, of one trust or of whichever, who wait to be derived again."""
+    """Return queued people, of one trust or of all."""
     return [(row.vpd, row.person_id) for row in await connection.execute(_QUEUED, {"limit": limit, "vpd": vpd})]
 
 
 async def enqueue(connection: AsyncConnection, people: Mapping[PersonKey, Cause]) -> None:
-    """Have people derived again soon."""
+    """Queue people for re-derivation."""
     if people:
         causes = [people[key] for key in sorted(people)]
         said = {"file": [cause.file for cause in causes], "file_no": [cause.file_no for cause in causes]}
@@ -100,17 +100,17 @@ async def enqueue(connection: AsyncConnection, people: Mapping[PersonKey, Cause]
 
 
 async def enqueue_losers(connection: AsyncConnection, lost: Mapping[PersonKey, Version]) -> None:
-    """Have people derived again soon who have lost a fact to somebody else."""
+    """Queue the people whose fact has moved to someone else."""
     await enqueue(connection, {key: Cause("feed", by.file, by.file_no) for key, by in lost.items()})
 
 
 async def enqueue_trust(connection: AsyncConnection, vpd: str) -> int:
-    """Have everyone of a trust derived again soon; return how many."""
+    """Queue everyone in a trust for re-derivation, and return their number."""
     return (await connection.execute(_ENQUEUE_TRUST, {"vpd": vpd})).rowcount
 
 
 async def take(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, Cause]:
-    """Take people off the queue, except those whom another replica is taking."""
+    """Remove people from the queue, skipping those that another replica has locked."""
     rows = await connection.execute(_TAKE, columns_of(keys))
     return {(row.vpd, row.person_id): Cause("feed", row.file, row.file_no) if row.file else _NOBODY for row in rows}
 
@@ -136,7 +136,7 @@ async def with_employee_number(connection: AsyncConnection, vpd: str, number: st
 
 
 async def calendar(connection: AsyncConnection, vpd: str, limit: int) -> list[dict[str, Any]]:
-    """Return who may change by themselves next, and when."""
+    """Return the next people whose state may change without a file, and when."""
     query = select(PEOPLE.c.person_id, PEOPLE.c.state, PEOPLE.c.due).where(
         PEOPLE.c.vpd == vpd, PEOPLE.c.due.is_not(None)
     )
@@ -176,7 +176,7 @@ _SAVE: Final = build_bulk_insert(
     ("vpd", "person_id", "state", "revision", "person", "file_no", "due", "employee_number", "identity"),
     on_conflict="update",
 )
-"""The rows are there; ON CONFLICT finds each by the key, where UPDATE with a join may read the whole table."""
+"""The rows already exist. ON CONFLICT finds each by key, whereas UPDATE with a join may scan the whole table."""
 
 _QUEUED: Final = text(
     "SELECT vpd, person_id FROM people.again WHERE CAST(:vpd AS text) IN ('', vpd) ORDER BY vpd, person_id LIMIT :limit"

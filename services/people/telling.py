@@ -1,4 +1,4 @@
-"""Who people are and what the places are called, told again as it stands."""
+"""Republishes the current state of people and org units."""
 
 from typing import Final
 
@@ -16,7 +16,7 @@ from shared.retelling.retelling import Teller
 
 
 async def tell_people(unit: Unit, vpd: str, after: str, limit: int) -> str:
-    """Tell who people are, by person ID."""
+    """Publish a page of people, ordered by person ID."""
     mine = (PEOPLE.c.vpd == vpd) & (PEOPLE.c.person_id > after)
     rows = (await unit.connection.execute(select(PEOPLE).where(mine).order_by(PEOPLE.c.person_id).limit(limit))).all()
     for row in rows:
@@ -29,7 +29,7 @@ async def tell_people(unit: Unit, vpd: str, after: str, limit: int) -> str:
 
 
 async def tell_places(unit: Unit, vpd: str, after: str, limit: int) -> str:
-    """Tell organisations and positions, by kind and key."""
+    """Publish a page of organisations and positions, ordered by kind and key."""
     place = HIERARCHY.c.kind + "/" + HIERARCHY.c.key
     mine = (HIERARCHY.c.vpd == vpd) & (HIERARCHY.c.revision > 0) & (place > after)
     rows = (await unit.connection.execute(select(HIERARCHY).where(mine).order_by(place).limit(limit))).all()

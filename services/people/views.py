@@ -1,4 +1,4 @@
-"""What operators are shown of people. Names, e-mail addresses, birth dates and NI numbers only on request."""
+"""Operator views of people. Names, e-mail addresses, birth dates and NI numbers are masked unless requested."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -22,7 +22,7 @@ _SHOWN: Final = frozenset(
         "assignment_category", "payroll_name", "reference", "kind", "start", "end",
     }
 )  # fmt: skip
-"""Columns that tell nothing private; the others are masked."""
+"""Columns with no private data. All others are masked."""
 
 _MASKED: Final = (
     "title",
@@ -39,7 +39,7 @@ _MASKED: Final = (
 async def person(
     connection: AsyncConnection, facts: FactStore, vpd: str, person_id: str, *, reveal: bool
 ) -> dict[str, Any] | None:
-    """Return one person as derived, with the facts that rests on, or None."""
+    """Return a derived person with their source facts, or None."""
     found = await store.person(connection, vpd, person_id)
     if found is None:
         return None
@@ -65,9 +65,9 @@ async def search(connection: AsyncConnection, vpd: str, text: str) -> list[dict[
 async def duplicates(
     connection: AsyncConnection, facts: FactStore, vpd: str, state: str, limit: int, *, reveal: bool, after: str = ""
 ) -> list[dict[str, Any]]:
-    """Return suspected duplicates with what is needed to decide: the values themselves only on ``reveal``.
+    """Return a page of suspected duplicates. Personal values are included only with ``reveal``.
 
-    In pages, by person IDs: the next one is after ``<person ID>~<other person ID>`` of the last.
+    The cursor is ``<person ID>~<other person ID>`` of the last pair.
     """
     one, _, other = after.partition("~")
     rows = await pairs.listing(connection, vpd, state, limit, (one, other))
@@ -77,7 +77,7 @@ async def duplicates(
 async def duplicate(
     connection: AsyncConnection, facts: FactStore, vpd: str, one: str, other: str, *, reveal: bool
 ) -> dict[str, Any] | None:
-    """Return one suspected duplicate, or None where nobody suspected or decided anything of these two."""
+    """Return one pair, or None if it was never suspected or decided."""
     rows = await pairs.pair(connection, vpd, one, other)
     return next(iter(await _described(connection, facts, vpd, rows, reveal=reveal)), None)
 
@@ -107,7 +107,7 @@ async def _described(
 
 
 def _evidence(facts: Sequence[Fact]) -> dict[str, Any]:
-    """What an operator compares: first name too, because twins share the rest."""
+    """Return the fields an operator compares, including the first name because twins share the rest."""
     identity = identity_of(facts, END_OF_TIME)
     described = sorted((one for one in facts if one.entity in ("person", "non_staff")), key=lambda one: one.slice)
     newest: Mapping[str, Any] = described[-1].data if described else {}

@@ -1,1 +1,1 @@
-"""What ESR's answers to completions mean, in plain words and for the rules."""
+"""The meaning of the codes in ESR's confirmations, for operators and for the resend rules."""

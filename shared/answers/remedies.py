@@ -1,21 +1,22 @@
-"""What follows from ESR's answer to an item, by its code: who or what can mend the cause. No I/O here.
+"""The remedy for each code with which ESR rejects an item. No I/O here.
 
-ESR's codes are those of the file format (``B...`` for its business rules, ``R...`` for its fields, ``F...`` for whole
-files). ``outbound`` acts on these rules, ``confirmations`` shows them, and docs/confirmations.md explains them.
+The codes are those of the file format: ``B...`` for business rules, ``R...`` for fields and ``F...`` for whole files.
+``outbound`` applies these rules, ``confirmations`` shows them, and docs/confirmations.md explains them.
 """
 
 from typing import Final, Literal
 
 Remedy = Literal["person", "content", "day", "file", "settled", "operator"]
-"""What has to change before the same item may succeed.
+"""The change that is needed before the same item can succeed.
 
-``person``: what ESR last told us of the person, as a new employment or another last name; the item is then sent again
-by itself, marked as a resend.
-``content``: what the item says, as another competence after a mapping was changed; a new item is then sent by itself.
-``day``: the day on which it was achieved has to come, by ESR's calendar.
-``file``: nothing of the file was loaded; its items go again in another file once an operator has looked.
-``settled``: nothing; ESR holds as much as it should, or cannot hold it, and sending again would not help.
-``operator``: a person has to look; what the bridge could do by itself would not help.
+* ``person``: ESR's data about the person, such as a new employment or last name. The item is then resent automatically,
+  marked as a resend.
+* ``content``: the item's content, such as another competence after a mapping change. A new item is then sent
+  automatically.
+* ``day``: the achievement date has to arrive, by ESR's calendar.
+* ``file``: nothing in the file was loaded. Its items go in another file once an operator has checked.
+* ``settled``: none. ESR has what it should have, or cannot store it, so resending would not help.
+* ``operator``: an operator has to investigate; nothing automatic would help.
 """
 
 _REMEDIES: Final[dict[str, Remedy]] = {
@@ -36,7 +37,7 @@ _REMEDIES: Final[dict[str, Remedy]] = {
 
 
 def remedy(code: str) -> Remedy:
-    """Return what can mend a refusal. A code that ESR has not told us of before is for an operator."""
+    """Return the remedy for a rejection. An unknown code needs an operator."""
     if code.startswith("F"):
         return "file"
     if code.startswith("R"):

@@ -1,6 +1,6 @@
-"""Plain words for the codes of completions: what each means, what to do, and what the bridge does by itself. No I/O.
+"""Describes completion codes for operators: the meaning, the advice and what the bridge does next. No I/O here.
 
-``confirmations`` tells them by its API, and ``console`` on its pages; docs/confirmations.md lists ESR's.
+``confirmations`` returns them from its API and ``console`` shows them; docs/confirmations.md lists ESR's.
 """
 
 from itertools import chain
@@ -18,7 +18,7 @@ REMEDIES: Final[dict[Remedy, str]] = {
     "settled": "nothing more is sent",
     "operator": "waits for an operator",
 }
-"""What follows by itself from a refusal, by its remedy."""
+"""The bridge's next step after a rejection, by remedy."""
 
 _AGAIN: Final = "then have the file's records sent again (`esrbridge completions resend`)."
 _MEND: Final = "Correct the value in the LMS, in the mapping or, if it is about the person, in ESR"
@@ -45,7 +45,7 @@ OURS: Final[dict[str, str]] = {
     "R107": f"{_MEND}: it does not have the form that ESR expects.",
     "R108": "Compare the profile's columns of completion records with the built-in profile: one is missing.",
 }
-"""What to do about codes that say something else of our own files than of files we get."""
+"""Advice for codes that mean something different for files we send than for files we receive."""
 
 _CODES: Final[dict[str, Code]] = {
     str(one): one for one in chain(RecordCode, FileCode, ConfirmationCode, CompletionCode)
@@ -53,7 +53,7 @@ _CODES: Final[dict[str, Code]] = {
 
 
 def about(code: str) -> dict[str, str]:
-    """Return a code with its meaning and what to do; for an answer of ESR also what the bridge does by itself."""
+    """Return a code's meaning and advice and, for ESR's codes, the bridge's next step."""
     known = _CODES.get(code)
     said = {
         "code": code,

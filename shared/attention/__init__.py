@@ -1,1 +1,1 @@
-"""What needs somebody: one list, whoever tells of it."""
+"""Issues that need attention, in one form for all services."""

@@ -1,6 +1,6 @@
-"""What needs somebody, in words that all services share. No I/O here.
+"""The kinds of issue that need attention, shared by all services. No I/O here.
 
-Each service says in a module ``attention`` what of its own does, for all trusts at once.
+Each service reports its own issues, for all trusts at once, in its ``attention`` module.
 """
 
 from collections.abc import Iterable
@@ -14,14 +14,14 @@ from shared.esr.faults import FileCode
 
 
 class What(StrEnum):
-    """Kinds of matters: what is the matter, what to do, and the place in ``docs`` that tells more."""
+    """A kind of issue, with its meaning, advice and page in ``docs``."""
 
     meaning: str
     advice: str
     page: str
 
     def __new__(cls, value: str, meaning: str = "", advice: str = "", page: str = "") -> "What":
-        """Make a member from its four parts; a member is found by its value alone."""
+        """Create a member from its four parts. Lookup uses the value alone."""
         member = str.__new__(cls, value)
         member._value_ = value
         member.meaning = meaning
@@ -221,17 +221,17 @@ URGENT: Final = (
     What.LMS_WAITS,
     What.SUSPENSIONS,
 )
-"""What cannot wait for the next morning."""
+"""Kinds that cannot wait until the next morning."""
 
 DECIDED_BY_PEOPLE: Final = frozenset({FileCode.F017.value, FileCode.F018.value})
 """Codes of held files that wait for an operator; the others wait for another file."""
 
 LASTING: Final = timedelta(hours=1)
-"""What is mostly over by itself needs somebody when it has stood for so long."""
+"""An issue that usually resolves itself needs attention once it has lasted this long."""
 
 
 Cause = tuple[str, What, str]
-"""What identifies an issue: its trust, kind and code."""
+"""The key of an issue: its trust, kind and code."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -243,11 +243,11 @@ class Matter:
     what: What
     number: int
     code: str = ""
-    """Why, where there are several reasons."""
+    """The reason, for kinds that have several."""
     since: datetime | None = None
-    """Since when the oldest of them waits, where that is known."""
+    """When the oldest of them arose, if known."""
     latest: datetime | None = None
-    """When the newest of them arose, where that is known."""
+    """When the newest of them arose, if known."""
 
     @property
     def cause(self) -> Cause:
@@ -256,13 +256,13 @@ class Matter:
 
     @property
     def told(self) -> dict[str, str | int]:
-        """As JSON, with what to do."""
+        """The issue as JSON, with its advice."""
         what = self.what
         said = {"what": what.value, "meaning": what.meaning, "advice": what.advice}
         return {**said, "number": self.number, "code": self.code}
 
     def passes(self, now: datetime) -> bool:
-        """Whether it will most likely be over by itself, such as an LMS that is being updated."""
+        """Whether the issue will probably resolve itself, such as an LMS that is being updated."""
         if self.what is What.FILE_HELD:
             mostly = self.code not in DECIDED_BY_PEOPLE
         else:

@@ -1,1 +1,1 @@
-"""Records of a full file that follows another: nearly all are known, so they travel many to a message."""
+"""Bundles: records of a repeated full file are nearly all known, so many are sent in one message."""

@@ -9,14 +9,14 @@ from shared.messaging.message import Message, Origin
 from shared.messaging.topology import RECORDS
 
 ENDING: Final = ".bundles"
-"""How queues for bundles, and their messages' types, end. They begin with the owner of the records."""
+"""The suffix of bundle queues and message types. The prefix is the service that owns the records."""
 
 
 class Bundle(msgspec.Struct, frozen=True):
-    """Records side by side: what is at one place of each list belongs together.
+    """Records as parallel lists: the items at one index belong to one record.
 
-    ``type`` and ``line`` are what a record's own message would have; ``fields`` is its body. ``key`` is the ID of what
-    the record is about.
+    ``type`` and ``line`` are those of the record's own message, and ``fields`` is its body. ``key`` is the ID of the
+    record's entity.
     """
 
     type: list[str]
@@ -39,7 +39,7 @@ def decode(body: bytes) -> Bundle:
 
 
 def apart(message: Message, bundle: Bundle, places: Iterable[int]) -> Iterator[Message]:
-    """Yield the records at these places of a bundle as messages of their own, as ``ingest`` would have sent them."""
+    """Yield the records at these indexes as separate messages, as ``ingest`` would have published them."""
     origin = Origin(message.vpd, message.file, message.file_no)
     for place in places:
         line = bundle.line[place]

@@ -1,8 +1,8 @@
-"""Takes out of bundles what is known, and has the rest sent on, each record in a message of its own.
+"""Filters unchanged records out of bundles, and republishes the rest as individual messages.
 
-A record is known when the very same is stored, and the line that said it was acted on: nothing can follow from it. It
-gets the newer version, as if it had come by itself, and its line is unchanged. Whatever else there is about a record
-(it is new, different, deleted, still waiting, somebody else's now) is for those who handle records to find out.
+A record is unchanged if identical data is stored and the line it came from was fully processed, so nothing new can
+follow from it. It gets the newer version, as if it had arrived alone, and the outcome ``unchanged``. Every other case
+(new, different, deleted, parked, or now another person's) is left to the record handlers.
 """
 
 from collections.abc import Mapping, Sequence
@@ -19,27 +19,27 @@ from shared.db.unit import Unit, Work
 from shared.messaging.message import Message
 
 BATCH: Final = 4
-"""Bundles taken together. What is new among them then makes one batch of records, not four small ones."""
+"""Bundles per batch. Their changed records then form one batch of records instead of four small ones."""
 
 
 class Known:
-    """What the service ``schema`` does with bundles of records that it owns."""
+    """Handles the bundles of records that the service ``schema`` owns."""
 
     def __init__(self, schema: str, work: Work) -> None:
         self._work = work
         self._renew = text(_RENEW.format(schema=schema))
 
     async def on_bundles(self, messages: Sequence[Message]) -> None:
-        """Settle the lines of what is known; have the other records sent on."""
+        """Record the outcome of unchanged records, and republish the others individually."""
         bundles = [(message, decode(message.body)) for message in messages]
         async with self._work.unit() as unit:
             for message, bundle in bundles:
                 await self._sort_out(unit, message, bundle)
 
     async def give_up(self, message: Message, queue: str, error: Exception) -> None:
-        """Have all records sent on by themselves: what is wrong concerns one of them at most.
+        """Republish every record individually, because the failure concerns one of them at most.
 
-        A message that is no bundle at all is dead-lettered.
+        A message that is not a bundle at all is dead-lettered.
         """
         async with self._work.unit() as unit:
             try:
@@ -61,9 +61,9 @@ class Known:
     async def _renewed(
         self, connection: AsyncConnection, message: Message, bundle: Bundle
     ) -> Mapping[int, tuple[FileKey, int]]:
-        """Store the version of records that are stored as they are; return by place which line said each before."""
+        """Give identical stored records the new version; return each one's previous file and line, by index."""
         fields = [bytes(one).decode() for one in bundle.fields]
-        # Of what a file says twice the last one counts.
+        # If a file repeats a record, the last one counts.
         places = list(dict(zip(zip(bundle.key, fields, strict=True), range(len(fields)), strict=True)).values())
         rows = await connection.execute(
             self._renew,
@@ -102,4 +102,4 @@ UPDATE {schema}.facts f SET file = :file, file_no = :file_no, line = h.new_line
 FROM held h WHERE f.ctid = h.at AND (f.file_no, f.line) = (h.file_no, h.line)
 RETURNING h.n, h.file, h.line
 """
-"""Found by key once, and then by place: a row that somebody has changed meanwhile has another version, and is left."""
+"""Finds each row by key and updates it by ctid. A row changed concurrently has another version and is skipped."""

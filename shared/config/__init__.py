@@ -1,4 +1,4 @@
-"""``bridge.yaml``: the trusts this bridge serves and what each has decided, a module for each section."""
+"""The schema of ``bridge.yaml``: the trusts that this bridge serves and their settings, a module per section."""
 
 from shared.config.bridge import (
     WEEKDAYS,

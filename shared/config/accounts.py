@@ -1,4 +1,4 @@
-"""The account a trust wants its people to have: the section ``accounts`` of a trust in ``bridge.yaml``."""
+"""The ``accounts`` section of a trust in ``bridge.yaml``: how its people's LMS accounts are set up."""
 
 from itertools import accumulate
 from pathlib import Path
@@ -19,12 +19,12 @@ class DirectorySettings(_Section):
     url: str = ""
     """``ldaps://host`` or ``ldap://host`` (then with StartTLS, unless it is this machine)."""
     base: str = ""
-    """Where people stand, as a distinguished name."""
+    """The distinguished name under which people are searched."""
     bind: str = ""
-    """Distinguished name to log in as; empty: without a login."""
+    """The distinguished name to bind as; empty for an anonymous bind."""
     password_file: Path | None = None
     ca_file: Path | None = None
-    """Certificates (PEM) that vouch for the directory; without it, those that every client trusts."""
+    """CA certificates (PEM) for the directory. The default is the bridge's usual trust store."""
     search: str = "employeeNumber"
     """Attribute that holds the employee number."""
     attribute: str = "uid"
@@ -45,7 +45,7 @@ class DirectorySettings(_Section):
 
 
 class AccountPolicy(_Section):
-    """How accounts are made, kept and closed."""
+    """How accounts are created, updated and suspended."""
 
     username: Literal["employee_number", "email", "person_id", "directory"] = "employee_number"
     """What the user name is taken from; applicants, who have no employee number, fall back to the person ID."""
@@ -60,13 +60,13 @@ class AccountPolicy(_Section):
     """Whether organisations and positions follow ESR."""
     suspend_on_termination: bool = True
     suspend_after_days: int = Field(default=0, ge=0, le=3650)
-    """Days an account stays open after the last day of employment; 0: it is closed the day after."""
+    """Days that an account stays open after the last day of employment; with 0 it is suspended the day after."""
     reactivate_on_rehire: bool = True
-    """Whether an account that was closed is opened again for somebody who comes back; else an operator does it."""
+    """Whether a suspended account is reactivated automatically on rehire; otherwise an operator does it."""
     max_suspensions_percent: float = Field(default=2.0, ge=0, le=100)
-    """More suspensions in a day, as a share of open accounts, wait for an operator."""
+    """If a day's suspensions exceed this share of open accounts, they wait for an operator."""
     max_suspensions_always: int = Field(default=5, ge=0)
-    """So many suspensions in a day never wait, however few accounts there are."""
+    """This many suspensions a day are always allowed, however few accounts there are."""
     link: LinkSettings = LinkSettings()
     directory: DirectorySettings = DirectorySettings()
 
@@ -84,7 +84,7 @@ class AccountPolicy(_Section):
         return self
 
     def beside(self, folder: Path) -> Self:
-        """Return the policy with relative paths read from ``folder``."""
+        """Return the policy with relative paths resolved against ``folder``."""
         told = self.directory
         directory = told.model_copy(
             update={

@@ -1,6 +1,6 @@
-"""The schema of ``bridge.yaml``: the trusts this bridge serves and the decisions each has made.
+"""The schema of ``bridge.yaml``: the trusts that this bridge serves and their settings.
 
-It is documented in ``docs/cli.md``. Anything unknown, missing or contradictory is refused; nothing is guessed.
+It is documented in ``docs/cli.md``. Unknown, missing or contradictory settings are refused; nothing is guessed.
 """
 
 from collections import Counter
@@ -43,7 +43,7 @@ Direction = Literal["both", "to-lms", "to-esr"]
 
 
 class Mapping(_Section):
-    """One ESR competence stands for one LMS certification."""
+    """Maps one ESR competence to one LMS certification."""
 
     competence: str = ""
     """National or local name as ESR writes it, trailing ``|`` included."""
@@ -61,26 +61,26 @@ class Mapping(_Section):
 
 
 class CompletionPolicy(_Section):
-    """When completions leave for ESR."""
+    """When completions are sent to ESR."""
 
     cut_off: TimeOfDay = "18:00"
     """Local time at which the day's completion file is written."""
     hold_days: int = Field(default=0, ge=0, le=31)
-    """Days that a completion waits: ESR may come to hold the same learning by another way, and is then not sent it."""
+    """Days to wait before sending a completion. It is not sent if ESR gets the same training another way meanwhile."""
     first_sequence: int = Field(default=1, ge=1)
     """Number of the first completion file, where a trust moves over from another interface."""
     rows_per_file: int = Field(default=50_000, ge=1, le=999_999)
-    """Records in one file at most; what is more goes into the next."""
+    """Maximum records in one file; the rest go into the next."""
     rows_per_achievement: int = Field(default=40, ge=1)
-    """Records of one person and one competence in one file at most."""
+    """Maximum records for one person and one competence in one file."""
     leavers: Literal["send", "withhold"] = "send"
-    """Whether ESR is told of what people completed who have left since."""
+    """Whether completions of people who have since left are sent to ESR."""
     answer_days: int = Field(default=1, ge=1, le=31)
-    """ESR answers a file by ``calendar.latest`` of the file day that is so many after the day of delivery."""
+    """ESR confirms a file by ``calendar.latest`` on the file day this many days after delivery."""
     resend_after_days: int = Field(default=3, ge=0, le=31)
-    """Days an answer is overdue before the item is sent again, marked as a resend; 0: never by itself."""
+    """Days that a confirmation is overdue before the item is resent, marked as a resend; 0 disables this."""
     resends: int = Field(default=2, ge=0, le=9)
-    """How often an item that is not answered is sent again by itself; then an operator decides."""
+    """How many times an unconfirmed item is resent automatically before an operator has to decide."""
 
 
 class FileCalendar(_Section):
@@ -95,9 +95,9 @@ class FileCalendar(_Section):
     silent_after_days: int = Field(default=3, ge=1)
     """Days without any file after which the feed counts as silent."""
     full_files_a_week: int = Field(default=3, ge=0)
-    """More full files in seven days wait for an operator; 0: any number."""
+    """Further full files within seven days wait for an operator; 0 means no limit."""
     absent_percent: float = Field(default=5.0, ge=0, le=100)
-    """A full file that leaves out a larger share of the people held waits for an operator."""
+    """A full file that omits a larger share of the known people waits for an operator."""
 
 
 class TrustConfig(_Section):
@@ -117,14 +117,14 @@ class TrustConfig(_Section):
     calendar: FileCalendar = FileCalendar()
     compliance: ComplianceSettings = ComplianceSettings()
     notify: tuple[Place, ...] = ()
-    """Who is told what needs somebody."""
+    """Who is notified of issues that need attention."""
     senders: tuple[Sender, ...] = ()
     """Tokens for posting this trust's completions and non-staff over HTTP."""
     archive_days: int = Field(default=400, ge=1)
     """How long raw files are kept; their names and checksums are kept for ever."""
 
     def beside(self, folder: Path) -> Self:
-        """Return the settings with relative paths read from ``folder``, wherever the program was started."""
+        """Return the settings with relative paths resolved against ``folder``, not the working directory."""
         profile = self.profile
         if profile.endswith((".yaml", ".yml")):
             profile = str(folder / profile)
@@ -179,16 +179,16 @@ class BridgeConfig(_Section):
 
     @property
     def known(self) -> tuple[TrustConfig, ...]:
-        """All trusts of which records may be on their way: those that are served, and those that were."""
+        """All trusts whose records may be in flight: those served now and those served before."""
         return self.trusts
 
     def last_said_of(self, vpd: str) -> TrustConfig | None:
-        """Return the settings that records of a trust are handled by, or None when there never were any."""
+        """Return the latest settings of a current or former trust, or None if it never had any."""
         return next((trust for trust in self.known if trust.vpd == vpd), None)
 
 
 def explain(error: ValidationError) -> str:
-    """Say where and what, for every fault, without the values, which may be secret."""
+    """Describe the location and cause of every validation error, without the values, which may be secret."""
     return "; ".join(
         f"{'.'.join(str(part) for part in fault['loc']) or 'the file'}: {fault['msg']}"
         for fault in error.errors(include_input=False, include_url=False)

@@ -1,4 +1,4 @@
-"""What a trust requires of whom: the section ``compliance`` of a trust in ``bridge.yaml``."""
+"""The ``compliance`` section of a trust in ``bridge.yaml``: who needs which training."""
 
 from typing import Annotated, Literal, Self
 
@@ -11,8 +11,11 @@ Value = Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, ma
 NonStaffKind = Literal["volunteer", "student", "bank", "honorary", "other"]
 
 EsrRequirements = Literal["first", "added", "only", "ignored"]
-"""``first``: whoever ESR requires anything of needs that and nothing else, others what the rules say. ``added``: both.
-``only``: what ESR requires and nothing else, of anybody. ``ignored``: what the rules say, whatever ESR requires."""
+"""How ESR's requirements combine with the trust's rules.
+
+``first``: a person with ESR requirements needs only those, and others follow the rules. ``added``: both apply.
+``only``: only ESR's apply, for everyone. ``ignored``: only the rules apply.
+"""
 
 
 class _Section(BaseModel):
@@ -20,9 +23,9 @@ class _Section(BaseModel):
 
 
 class ComplianceRule(_Section):
-    """One thing that is required, and of whom: any value of any list will do; without a list, of every employee.
+    """One requirement and who it applies to: anyone who matches any list, or every employee if there is none.
 
-    Upper and lower case make no difference. Organisations are those named, not what stands beneath them.
+    Matching ignores case. An organisation does not include those beneath it.
     """
 
     subject: str = ""
@@ -40,7 +43,7 @@ class ComplianceRule(_Section):
     staff_groups: tuple[Value, ...] = ()
     assignment_categories: tuple[Value, ...] = ()
     non_staff: tuple[NonStaffKind, ...] = ()
-    """Kinds of people who are no staff; a rule that has this list alone is not about employees."""
+    """Kinds of non-staff. A rule with only this list does not apply to employees."""
 
     @model_validator(mode="after")
     def _requires_one_thing(self) -> Self:
@@ -62,4 +65,4 @@ class ComplianceSettings(_Section):
     higher_levels: bool = False
     """Whether a higher level of a subject meets a requirement of a lower one."""
     target_percent: float = Field(default=85, ge=0, le=100)
-    """The share of requirements that is to be valid: charts show it as a line."""
+    """The target share of valid requirements, shown as a line in charts."""

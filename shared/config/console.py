@@ -1,4 +1,4 @@
-"""Who may use the console, and how it reaches the other services: the section ``console`` of ``bridge.yaml``."""
+"""The ``console`` section of ``bridge.yaml``: who may use the console, and how it reaches the other services."""
 
 from pathlib import Path
 from typing import Annotated, Literal, Self
@@ -36,7 +36,7 @@ def _without_slash(url: str) -> str:
 Address = Annotated[str, AfterValidator(_safe_address), AfterValidator(_without_slash)]
 SecureAddress = Annotated[str, AfterValidator(_secure_address), AfterValidator(_without_slash)]
 Issuer = Annotated[str, AfterValidator(_secure_address)]
-"""Kept as it is written: a slash at the end is part of a provider's name."""
+"""Not normalised, because a trailing slash is part of an issuer's identifier."""
 Trust = Annotated[str, StringConstraints(pattern=r"^([0-9]{3,4}|\*)$")]
 """A trust's VPD, or ``*`` for every trust that the bridge serves."""
 
@@ -57,14 +57,14 @@ class SignIn(_Section):
     """The identity provider that signs people in (OpenID Connect, authorization code with PKCE)."""
 
     issuer: Issuer
-    """Must be what the provider says of itself, letter by letter."""
+    """Must exactly match the issuer that the provider reports."""
     client_id: str = Field(min_length=1)
     client_secret_file: Path | None = None
     scopes: tuple[str, ...] = ("openid", "profile")
     groups_claim: str = "groups"
     """The claim that lists a person's groups or roles."""
     person_claim: str = "sub"
-    """The claim by which audits name a person: unique, and never given to another."""
+    """The claim that identifies a person in the audit trail. It must be unique and never reassigned."""
     name_claim: str = "name"
     clock_skew_seconds: int = Field(default=60, ge=0, le=300)
     sign_out_everywhere: bool = True
@@ -82,20 +82,20 @@ class ServiceToken(_Section):
     """A bearer token for a machine that uses the console's API."""
 
     name: Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9-]{0,60}$")]
-    """What audits call the machine."""
+    """The machine's name in the audit trail."""
     token_file: Path
     grants: tuple[TokenGrant, ...] = Field(min_length=1)
 
 
 class SessionLimits(_Section):
-    """When somebody has to sign in again."""
+    """Session timeouts."""
 
     idle_minutes: int = Field(default=30, ge=1, le=720)
     absolute_hours: int = Field(default=10, ge=1, le=24)
 
 
 class ServiceAddresses(_Section):
-    """Where the console reads from."""
+    """The base URLs of the other services."""
 
     ingest: Address = "http://ingest:8000"
     people: Address = "http://people:8000"
@@ -105,7 +105,7 @@ class ServiceAddresses(_Section):
 
 
 class ConsoleSettings(_Section):
-    """The whole section. Without ``sign_in`` nobody can sign in; the API answers to tokens all the same."""
+    """The whole section. Without ``sign_in`` nobody can sign in, but the API still accepts tokens."""
 
     address: SecureAddress | None = None
     """Where browsers reach the console, for example ``https://bridge.trust.example``."""
@@ -115,7 +115,7 @@ class ConsoleSettings(_Section):
     session: SessionLimits = SessionLimits()
     services: ServiceAddresses = ServiceAddresses()
     mail: MailServer | None = None
-    """Takes the mails that trusts want by ``notify``."""
+    """The mail server for the e-mails that ``notify`` asks for."""
     notify: tuple[Place, ...] = ()
     """The hosting team's channels: alerts and one summary for all trusts."""
 
@@ -133,7 +133,7 @@ class ConsoleSettings(_Section):
         return self
 
     def beside(self, folder: Path) -> Self:
-        """Return the settings with relative paths read from ``folder``."""
+        """Return the settings with relative paths resolved against ``folder``."""
         tokens = tuple(one.model_copy(update={"token_file": folder / one.token_file}) for one in self.tokens)
         sign_in = self.sign_in
         if sign_in is not None and sign_in.client_secret_file is not None:

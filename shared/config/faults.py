@@ -1,4 +1,4 @@
-"""What is wrong in settings: where it stands and how to put it right. Never a value, which may be secret."""
+"""Errors in settings, with their location and remedy. They never include a value, which may be secret."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -14,24 +14,24 @@ from shared.saved.written import Lines, Place, Repeated
 
 @dataclass(frozen=True, slots=True)
 class Fault:
-    """One thing that is wrong."""
+    """One error in the settings."""
 
     file: str
     line: int
-    """0: the file as a whole."""
+    """0 for the file as a whole."""
     place: str
-    """Keys and numbers in lists, as ``trusts.0.lms.url``."""
+    """The key path, such as ``trusts.0.lms.url``."""
     text: str
     remedy: str = ""
 
     def __str__(self) -> str:
-        """Return it as a compiler does, so that editors find the line."""
+        """Format the error as a compiler does, so that editors can find the line."""
         where = f"{self.file}:{self.line}" if self.line else self.file
         return f"{where}: {self.place}: {self.text}{f'. {self.remedy}' if self.remedy else ''}"
 
 
 _TEXTS: Final = {"missing": "is missing", "extra_forbidden": "is no setting"}
-"""In place of the library's own sentences."""
+"""Replacements for pydantic's messages."""
 
 _REMEDIES: Final = {
     "missing": "Add it.",
@@ -40,13 +40,13 @@ _REMEDIES: Final = {
     "model_type": "Write keys and values below it, each 'key: value'.",
     "tuple_type": "Write a list below it, each line beginning with '- '.",
 }
-"""By the library's name for the kind of mistake; the sentences of the others say what is wanted."""
+"""Remedies by pydantic's error type. Its other messages already say what is expected."""
 
 
 def faults_of(
     error: ValidationError, model: type[BaseModel], file: Path, lines: Lines, before: Place = ()
 ) -> tuple[Fault, ...]:
-    """Return what the schema refuses. ``before``: the way to what was looked at, within the file."""
+    """Convert pydantic's errors. ``prefix`` is the key path of the validated section within the file."""
     return tuple(
         _fault(found, model, file, lines, before)
         for found in error.errors(include_input=False, include_url=False, include_context=False)
@@ -54,7 +54,7 @@ def faults_of(
 
 
 def twice(repeated: Repeated, file: Path) -> Fault:
-    """Return a key that is given twice as a fault."""
+    """Return the error for a duplicate key."""
     return Fault(str(file), repeated.line, ".".join(map(str, repeated.place)), repeated.text, repeated.remedy)
 
 

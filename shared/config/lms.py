@@ -147,7 +147,7 @@ class LmsSettings(_ProductSettings, _DriverChoice):
         return connections
 
     def beside(self, folder: Path) -> Self:
-        """Return the settings with relative paths read from ``folder``."""
+        """Return the settings with relative paths resolved against ``folder``."""
         return _resolve_paths(self, folder).model_copy(
             update={
                 "completions_profile": _resolve_profile(folder, self.completions_profile),

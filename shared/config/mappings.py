@@ -1,7 +1,7 @@
-"""What a trust says of competences and certifications: which stands for which, and which learning it accepts.
+"""A trust's mappings between competences and certifications, and its rules for accepting training.
 
-``bridge.yaml`` holds the plain form of it; this is the whole form, in which versions are drafted, checked and applied.
-It is written as YAML and read again without loss. docs/mapping.md tells a learning manager of it.
+``bridge.yaml`` has a simple form; this is the full form, in which versions are drafted, checked and applied. It
+round-trips through YAML without loss. docs/mapping.md explains it for learning managers.
 """
 
 from collections.abc import Sequence
@@ -21,7 +21,7 @@ from shared.errors import DecisionError
 from shared.saved.written import NoYamlError, read_yaml
 
 Source = Literal["own", "brought_before_hire", "brought_after_hire"]
-"""Where learning comes from: the trust's own, or another employer's, brought by Inter Authority Transfer."""
+"""The origin of training: this trust, or another employer through Inter Authority Transfer."""
 
 SOURCES: Final[tuple[Source, ...]] = ("own", "brought_before_hire", "brought_after_hire")
 
@@ -34,11 +34,11 @@ class _Section(BaseModel):
 
 
 class Acceptance(_Section):
-    """Which achievements count as the certification; what does not becomes evidence."""
+    """Which achievements count as the certification. The others become evidence."""
 
     sources: tuple[Source, ...] = SOURCES
     max_age_months: int | None = Field(default=None, ge=0, le=1200)
-    """Learning that was brought must not have been older on the day of hire."""
+    """The maximum age of transferred training on the day of hire."""
 
 
 class AcceptanceRule(Acceptance):
@@ -61,35 +61,35 @@ class AcceptanceRule(Acceptance):
 PERIOD: Final = r"^[1-9][0-9]{0,3} (day|week|month|year)s?$"
 
 ExpiryOf = Literal["lms", "esr", "local"]
-"""Whose expiry ESR is told: the LMS's own, by the renewal period of ESR's definition, or by the mapping's period."""
+"""The source of the expiry sent to ESR: the LMS, the period of ESR's definition, or the mapping's period."""
 
 
 class Dates(_Section):
-    """How dates are counted, and which side's counts where they differ."""
+    """How dates are calculated, and which side wins where they differ."""
 
     when_they_differ: Literal["newest", "esr", "lms"] = "newest"
-    """``newest``: the later achievement. ``esr``: ESR's, as long as it runs. ``lms``: the LMS's."""
+    """``newest``: the later achievement. ``esr``: ESR's, while it is valid. ``lms``: the LMS's."""
     same_within_days: int = Field(default=0, ge=0, le=31)
-    """Achievements of one competence by two routes, at most so many days apart, are one."""
+    """Two achievements of one competence from different routes, at most this many days apart, are the same."""
     months: Literal["last-day-stays", "shorten", "overflow"] = "last-day-stays"
-    """What becomes of a day that a month does not have."""
+    """How to handle a day of the month that the target month does not have."""
     day: Literal["same-day", "day-before"] = "same-day"
     """Whether the anniversary is the expiry, or the day before."""
 
 
 class Renewal(_Section):
-    """How the LMS renews a certification, as its administrator set it up there; with it, dates are foretold."""
+    """A certification's renewal settings in the LMS, used to predict its dates."""
 
     certification: Name
     method: Literal["completion", "expiry", "fixed"]
     active: str = Field(pattern=PERIOD)
     window: str = Field(pattern=PERIOD)
     minimum: str = Field(default="", pattern=rf"{PERIOD}|^$")
-    """Counts for ``fixed`` only."""
+    """Applies to ``fixed`` only."""
 
 
 class Row(_Section):
-    """One ESR competence stands for one LMS certification. Several rows make one to many and many to one."""
+    """Maps one ESR competence to one LMS certification. Several rows give one-to-many and many-to-one."""
 
     competence: Name | Literal[""] = ""
     """Name as ESR writes it, trailing ``|`` included."""
@@ -99,13 +99,13 @@ class Row(_Section):
     """The certification's id number in the LMS."""
     direction: Direction = "both"
     starts: Day | None = Field(default=None, alias="from")
-    """First day of achievement or completion that the row is about."""
+    """The first achievement or completion date that the row applies to."""
     until: Day | None = None
-    """Last day of achievement or completion that the row is about."""
+    """The last achievement or completion date that the row applies to."""
     accept: Acceptance | None = None
-    """Beats the trust's rules."""
+    """Overrides the trust's rules."""
     expiry: ExpiryOf = "lms"
-    """Which expiry ESR is told of."""
+    """Which expiry is sent to ESR."""
     period: str = Field(default="", pattern=rf"{PERIOD}|^$")
     """The trust's own renewal period; empty with ``expiry: local``: it does not expire."""
 
@@ -135,23 +135,23 @@ class Row(_Section):
         return self.direction != "to-lms"
 
     def covers(self, day: date) -> bool:
-        """Whether the row is about what was achieved on ``day``."""
+        """Whether the row applies to an achievement on ``day``."""
         return (self.starts is None or self.starts <= day) and (self.until is None or day <= self.until)
 
 
 class MappingSet(_Section):
-    """All that one version says."""
+    """The content of one version of the mappings."""
 
     mappings: tuple[Row, ...] = ()
     accept: tuple[AcceptanceRule, ...] = ()
-    """The first rule that fits decides; without one, everything is accepted."""
+    """The first matching rule applies. Without one, everything is accepted."""
     for_esr: tuple[Name, ...] = ()
     """The trust's own list: ids or names of competences that go to ESR besides the subjects of the CSTF."""
     dates: Dates = Dates()
     renewals: tuple[Renewal, ...] = ()
-    """How the LMS renews certifications; of those not named nothing is foretold."""
+    """How the LMS renews certifications. Dates are predicted only for those listed."""
     on_removal: Literal["report", "withdraw"] = "report"
-    """What becomes of an achievement in the LMS that ESR has deleted: it stays and is reported, or is withdrawn."""
+    """What happens in the LMS to an achievement that ESR deletes: it stays and is reported, or is withdrawn."""
 
     @model_validator(mode="after")
     def _renewals_once(self) -> Self:
@@ -162,12 +162,12 @@ class MappingSet(_Section):
 
     @property
     def rules(self) -> tuple[Any, ...]:
-        """Everything that concerns everybody, whatever is mapped."""
+        """The rules that affect everyone, whatever is mapped."""
         return (self.accept, self.for_esr, self.dates, self.renewals)
 
 
 class MappingCode(Code):
-    """What a check may find. Codes that begin with ``ME`` are errors and forbid applying; ``MW`` are warnings."""
+    """Results of checking mappings. ``ME`` codes are errors, which block applying; ``MW`` codes are warnings."""
 
     ME01 = ("ME01", "no definition of this competence has come from ESR", "Compare the id or name with ESR's.")
     ME02 = ("ME02", "two mappings say the same at the same time", "Remove one, or let one end before the other begins.")
@@ -213,24 +213,24 @@ class MappingCode(Code):
 
 
 def of_config(mappings: Sequence[Mapping]) -> MappingSet:
-    """Return what the plain form in ``bridge.yaml`` means: always, and all of it for ESR."""
+    """Convert the simple form in ``bridge.yaml``: no date limits, and every competence is sent to ESR."""
     rows = tuple(Row.model_validate(one.model_dump()) for one in mappings)
     others = dict.fromkeys(row.said for row in rows if row.competence_id or not subject_of(row.competence))
     return MappingSet(mappings=rows, for_esr=tuple(others))
 
 
 def as_json(said: MappingSet) -> dict[str, Any]:
-    """Return a set as JSON, without what is not said."""
+    """Return a set as JSON, omitting defaults."""
     return said.model_dump(mode="json", by_alias=True, exclude_defaults=True)
 
 
 def as_yaml(said: MappingSet) -> str:
-    """Return a set as YAML that ``from_yaml`` reads again."""
+    """Return a set as YAML that ``mappings_from_yaml`` can read."""
     return yaml.safe_dump(as_json(said), sort_keys=False, allow_unicode=True, width=110)
 
 
 def from_yaml(text: str) -> MappingSet:
-    """Read a set from YAML; ids and dates are read as they are written. Raises DecisionError with line and place."""
+    """Parse a set from YAML, keeping ids and dates as written. Raises DecisionError with line and key."""
     try:
         written = read_yaml(text, blanks=True)
     except NoYamlError as error:
@@ -247,9 +247,9 @@ def from_yaml(text: str) -> MappingSet:
 
 
 def from_json(said: Any, *, stored: bool = False) -> MappingSet:  # noqa: ANN401 - JSON
-    """Read a set from JSON. Raises DecisionError that names each place that is wrong.
+    """Parse a set from JSON. Raises DecisionError naming each invalid key.
 
-    ``stored``: by this release or a newer one, which may have said more in it.
+    With ``stored``, unknown keys are ignored, because a newer release may have written them.
     """
     try:
         return MappingSet.model_validate(said, extra="ignore" if stored else None)

@@ -19,27 +19,27 @@ class _Section(BaseModel):
 
 
 class Quiet(_Section):
-    """Hours in which nobody is disturbed: alerts wait, and are told afterwards if they still hold."""
+    """Hours without notifications. Alerts are sent afterwards if they still apply."""
 
     since: TimeOfDay = Field(alias="from")
     until: TimeOfDay
 
     def holds(self, time: str) -> bool:
-        """Whether a time of day (``HH:MM``) is among them; they may go past midnight."""
+        """Whether a time of day (``HH:MM``) is within the hours, which may span midnight."""
         if self.since <= self.until:
             return self.since <= time < self.until
         return time >= self.since or time < self.until
 
 
 class Place(_Section):
-    """One place that is told: people by mail, a channel of Teams, Slack and the like, or a program."""
+    """One destination for notifications: e-mail recipients, a chat channel such as Teams or Slack, or a webhook."""
 
     mail: tuple[Address, ...] = ()
     address_file: Path | None = None
-    """A file with an address as Apprise writes them: whoever knows it may write there."""
+    """A file containing an Apprise URL. The URL is a secret, because anyone who has it can post there."""
     webhook: Annotated[str, StringConstraints(pattern=r"^https?://[^\s@]+$")] | None = None
     secret_file: Path | None = None
-    """Holds what the webhook's messages are signed with."""
+    """A file containing the secret that signs the webhook's messages."""
     alerts: tuple[What, ...] = URGENT
     summary: TimeOfDay | Literal[""] = "07:30"
     quiet: Quiet | None = None
@@ -54,7 +54,7 @@ class Place(_Section):
 
     @property
     def key(self) -> str:
-        """What the place is known by, so that it is not told twice. Settings may name a place in another order."""
+        """A stable identifier that prevents duplicate notifications, even if the settings are reordered."""
         # A folder may be named by a relative path in one run and an absolute one in the next. Links stay unresolved:
         # Kubernetes points them elsewhere whenever a Secret changes.
         address_file = os.path.abspath(self.address_file) if self.address_file else ""  # noqa: PTH100
@@ -62,7 +62,7 @@ class Place(_Section):
         return hashlib.sha256(identity.encode()).hexdigest()[:16]
 
     def beside(self, folder: Path) -> Self:
-        """Return the settings with relative paths read from ``folder``."""
+        """Return the settings with relative paths resolved against ``folder``."""
         files = {name: folder / path for name in ("address_file", "secret_file") if (path := getattr(self, name))}
         return self.model_copy(update=files)
 
@@ -78,7 +78,7 @@ class MailOAuth(_Section):
 
 
 class MailServer(_Section):
-    """The server that takes the bridge's mails: ``console.mail``."""
+    """The mail server that sends the bridge's e-mails: ``console.mail``."""
 
     host: str = Field(min_length=1)
     port: int = Field(default=587, ge=1, le=65535)
@@ -100,7 +100,7 @@ class MailServer(_Section):
         return self
 
     def beside(self, folder: Path) -> Self:
-        """Return the settings with relative paths read from ``folder``."""
+        """Return the settings with relative paths resolved against ``folder``."""
         if self.oauth:
             oauth = self.oauth.model_copy(update={"client_secret_file": folder / self.oauth.client_secret_file})
             return self.model_copy(update={"oauth": oauth})

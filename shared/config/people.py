@@ -1,4 +1,4 @@
-"""Which of ESR's people a trust wants in its LMS: the section ``people`` of a trust in ``bridge.yaml``."""
+"""The ``people`` section of a trust in ``bridge.yaml``: which of ESR's people are in scope for its LMS."""
 
 from typing import Annotated
 
@@ -12,9 +12,9 @@ class _Section(BaseModel):
 
 
 class Selection(_Section):
-    """Assignments, chosen by what ESR says of them. One that matches any value of any list is chosen.
+    """Selects the assignments that match any value of any list.
 
-    Upper and lower case make no difference. Organisations are those named, not what stands beneath them.
+    Matching ignores case. An organisation does not include those beneath it.
     """
 
     payrolls: tuple[Value, ...] = ()
@@ -28,9 +28,9 @@ class Selection(_Section):
 
 
 class PeopleSettings(_Section):
-    """A person is in when one assignment is: chosen by ``include`` (nothing said: all are) and not by ``exclude``.
+    """A person is in scope if one assignment matches ``include`` (empty matches all) and not ``exclude``.
 
-    A change is not applied by itself: an operator looks at its effect and applies it (see docs/people.md).
+    A change is not applied automatically: an operator reviews its effect and applies it (see docs/people.md).
     """
 
     include: Selection = Selection()

@@ -1,4 +1,4 @@
-"""From ``bridge.yaml``, and a folder of trusts beside it, to what is said of each trust and what is wrong with it."""
+"""Loads ``bridge.yaml`` and its folder of trust files into each trust's settings and errors."""
 
 from collections import Counter
 from dataclasses import dataclass, replace
@@ -21,18 +21,18 @@ TRUSTS_FROM: Final = "trusts_from"
 
 @dataclass(frozen=True, slots=True)
 class TrustSection:
-    """What is said of one trust. ``trust`` is as it is written, paths included; None when the schema refuses it."""
+    """One trust's section. ``trust`` has unresolved paths, and is None if the section is invalid."""
 
     file: Path
     place: Place
     lines: Lines
     vpd: str = ""
-    """Empty when it does not say which trust it is about."""
+    """Empty if the section does not identify its trust."""
     trust: TrustConfig | None = None
     faults: tuple[Fault, ...] = ()
 
     def with_fault(self, text: str, remedy: str = "", key: str = "") -> "TrustSection":
-        """Return the section with one more thing that is wrong, at a key such as ``lms.url``."""
+        """Return the section with one more error, at a key such as ``lms.url``."""
         place = (*self.place, *(key.split(".") if key else ()))
         said = ".".join(map(str, place)) or "the file"
         found = Fault(str(self.file), self.lines.of(place), said, text, remedy)
@@ -41,30 +41,30 @@ class TrustSection:
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """Everything the files say. ``faults`` are those that belong to no trust."""
+    """The content of all settings files. ``faults`` are the errors that belong to no trust."""
 
     path: Path
     sections: tuple[TrustSection, ...] = ()
     console: ConsoleSettings | None = None
-    """As it is written, paths included; None when the schema refuses it, or the file cannot be read."""
+    """With unresolved paths; None if it is invalid or the file cannot be read."""
     faults: tuple[Fault, ...] = ()
     folder: Path | None = None
-    """Where further trusts stand, if anywhere."""
+    """The folder of further trusts, if any."""
 
     @property
     def all_faults(self) -> tuple[Fault, ...]:
-        """What is wrong, of the whole and of each trust."""
+        """The top-level errors and those of every trust."""
         return (*self.faults, *(fault for section in self.sections for fault in section.faults))
 
 
 def read_settings(path: Path) -> Reading:
-    """Read all that is said, each trust for itself: what is wrong with one is no fault of the others."""
+    """Load all settings, validating each trust separately so that one trust's errors do not affect the others."""
     try:
         written = read_file(path)
     except UnreadableError as error:
         return Reading(path, faults=(error.fault,))
     if unclear := [twice(one, path) for one in written.repeated if not _of_a_trust(one)]:
-        return Reading(path, faults=tuple(unclear))  # a trust may be hidden by it
+        return Reading(path, faults=tuple(unclear))  # a duplicate key may hide a trust
     said, lines = written.said, written.lines()
     if not isinstance(said, dict):
         return Reading(path, faults=tuple(_of_the_whole(path, said, lines)))
@@ -75,7 +75,7 @@ def read_settings(path: Path) -> Reading:
     if isinstance(listed, list):
         found = [_section(path, (TRUSTS, number), one, lines) for number, one in enumerate(listed)]
         sections = [_with_repeated(section, written.repeated) for section in found] + sections
-    # The schema looks at the rest of the file, and at the list only where there is something wrong with it as a list.
+    # Validate the rest of the file. The list of trusts is included only if it is not a valid list.
     rest = said | ({TRUSTS: []} if isinstance(listed, list) or (listed is None and folder) else {})
     faults += _of_the_whole(path, rest, lines)
     if not sections and not faults:
@@ -84,7 +84,7 @@ def read_settings(path: Path) -> Reading:
 
 
 def load_config(path: Path) -> BridgeConfig:
-    """Read ``bridge.yaml``. Raises ConfigurationError that names the file, the place in it and what is wrong."""
+    """Load ``bridge.yaml``. Raises ConfigurationError naming the file, the key and the problem."""
     reading = read_settings(path)
     if reading.all_faults:
         raise ConfigurationError(sentence_of(path, reading.all_faults))
@@ -93,7 +93,7 @@ def load_config(path: Path) -> BridgeConfig:
     return BridgeConfig(trusts=tuple(trusts), console=console.beside(path.parent))
 
 
-def _of_the_whole(path: Path, said: Any, lines: Lines) -> list[Fault]:  # noqa: ANN401 - whatever stands in the file
+def _of_the_whole(path: Path, said: Any, lines: Lines) -> list[Fault]:  # noqa: ANN401 - any YAML
     try:
         BridgeConfig.model_validate(said)
     except ValidationError as error:
@@ -101,11 +101,11 @@ def _of_the_whole(path: Path, said: Any, lines: Lines) -> list[Fault]:  # noqa: 
     return []
 
 
-def _console(said: Any) -> ConsoleSettings | None:  # noqa: ANN401 - whatever stands in the file
+def _console(said: Any) -> ConsoleSettings | None:  # noqa: ANN401 - any YAML
     try:
         return ConsoleSettings() if said is None else ConsoleSettings.model_validate(said)
     except ValidationError:
-        return None  # the schema of the whole file has said why
+        return None  # validating the whole file has already reported why
 
 
 def _in_folder(path: Path, folder: Path) -> tuple[list[TrustSection], list[Fault]]:
@@ -134,16 +134,16 @@ def _section(file: Path, place: Place, said: Any, lines: Lines) -> TrustSection:
 
 
 def _of_a_trust(repeated: Repeated) -> bool:
-    """Whether a key that is given twice in ``bridge.yaml`` stands in the section of one trust."""
+    """Whether a duplicate key in ``bridge.yaml`` is inside one trust's section."""
     return repeated.place[0] == TRUSTS and len(repeated.place) > 2
 
 
 def _with_repeated(section: TrustSection, repeated: tuple[Repeated, ...]) -> TrustSection:
-    """Return a section with a fault for each key that is given twice in it."""
+    """Return a section with an error for each of its duplicate keys."""
     depth = len(section.place)
     mine = [one for one in repeated if one.place[:depth] == section.place]
     if any(len(one.place) == depth + 1 for one in mine):
-        section = replace(section, vpd="", trust=None)  # where a dash was forgotten, it is about two trusts
+        section = replace(section, vpd="", trust=None)  # a missing dash may have merged two trusts
     return replace(section, faults=(*section.faults, *(twice(one, section.file) for one in mine)))
 
 
@@ -158,7 +158,7 @@ def _each_once(sections: list[TrustSection]) -> tuple[TrustSection, ...]:
 
 
 def sentence_of(path: Path, faults: tuple[Fault, ...]) -> str:
-    """Return all that is wrong as one sentence, which begins with the file."""
+    """Return all errors as one message that starts with the file name."""
     if len(faults) == 1 and faults[0].place == "the file" and faults[0].text.startswith(("cannot", "is not")):
         return f"{faults[0].file} {faults[0].text}"
     told = [f"{'' if one.file == str(path) else f'{one.file}: '}{one.place}: {one.text}" for one in faults]

@@ -1,4 +1,4 @@
-"""Secrets that stand in files beside ``bridge.yaml``, among them the tokens of a trust's ``senders``."""
+"""Secrets stored in files beside ``bridge.yaml``, including the tokens of a trust's ``senders``."""
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable
@@ -14,7 +14,7 @@ MIN_TOKEN_CHARACTERS: Final = 20
 
 
 def secret(vpd: str, path: Path | None) -> Callable[[], str]:
-    """Return what reads a secret anew; reading raises ConfigurationError when it cannot be used."""
+    """Return a function that rereads a secret on each call, and raises ConfigurationError if it is unusable."""
 
     def read() -> str:
         if path is None:
@@ -33,11 +33,11 @@ class Sender(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True)
 
     name: Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9-]{0,60}$")]
-    """What the audit and the log call the token."""
+    """The token's name in the audit trail and the log."""
     token_file: Path
 
     def beside(self, folder: Path) -> Self:
-        """Return the settings with a relative path read from ``folder``."""
+        """Return the settings with a relative path resolved against ``folder``."""
         return self.model_copy(update={"token_file": folder / self.token_file})
 
     def read_token(self) -> str:

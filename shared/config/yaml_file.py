@@ -1,4 +1,4 @@
-"""Settings as a file says them."""
+"""Reads a YAML settings file."""
 
 from pathlib import Path
 
@@ -8,7 +8,7 @@ from shared.saved.written import NoYamlError, Written, read_yaml
 
 
 class UnreadableError(Exception):
-    """A file is not there, or is no YAML."""
+    """A file is missing or is not YAML."""
 
     def __init__(self, fault: Fault) -> None:
         super().__init__(fault.text)
@@ -16,7 +16,7 @@ class UnreadableError(Exception):
 
 
 def read_file(path: Path) -> Written:
-    """Return what a file says. Raises UnreadableError, without a word of the file's: it may be secret."""
+    """Parse a YAML file. Raises UnreadableSettingsError without quoting the content, which may be secret."""
     try:
         return read_yaml(read_text(path))
     except OSError as error:

@@ -1,1 +1,1 @@
-"""Setting types that several parts of ``bridge.yaml`` use. They sit below ``shared.config`` and its sections."""
+"""Setting types that several sections of ``bridge.yaml`` use."""

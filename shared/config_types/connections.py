@@ -1,8 +1,7 @@
-"""The connection of a folder pair in ``bridge.yaml``: where files are collected from and delivered to.
+"""A connection in ``bridge.yaml``: where files are collected from and delivered to.
 
-Secrets never stand in ``bridge.yaml``: it names the files that hold them. Everything that can be told without reading
-those files is checked when ``bridge.yaml`` is loaded; the files themselves when a service that uses them is built, so
-that the other services need not see them.
+``bridge.yaml`` never contains secrets; it names the files that do. Everything else is validated when it is loaded. The
+secret files are checked when a service that uses them is built, so other services need no access to them.
 """
 
 import base64
@@ -13,7 +12,7 @@ from typing import Annotated, Final, Literal, Self
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
 Folder = Annotated[str, StringConstraints(pattern=r"^[^\x00-\x1f\x7f]*$")]
-"""A folder on the other side, relative to where the login begins or absolute; empty: not used."""
+"""A remote folder, absolute or relative to the login's home; empty if it is not used."""
 
 _PORTS: Final = {"sftp": 22, "ftps": 21}
 
@@ -36,7 +35,7 @@ _FILES: Final = ("password_file", "key_file", "key_passphrase_file", "host_key_f
 
 
 class Connection(BaseModel):
-    """How a trust's files reach us and leave us. Nothing said: somebody else fills and empties the local folders."""
+    """How a trust's files are transferred. By default another system fills and empties the local folders."""
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
@@ -45,7 +44,7 @@ class Connection(BaseModel):
     """Transport ``folder``: a folder that another system shares, for example a mounted file share."""
     host: Annotated[str, StringConstraints(pattern=r"^[^\s/@]*$")] = ""
     port: int | None = Field(default=None, ge=1, le=65535)
-    """22 for SFTP and 21 for FTPS when nothing is said."""
+    """The default is 22 for SFTP and 21 for FTPS."""
     user: Annotated[str, StringConstraints(pattern=r"^[^\x00-\x1f\x7f]*$")] = ""
     password_file: Path | None = None
     key_file: Path | None = None
@@ -56,7 +55,7 @@ class Connection(BaseModel):
     host_key_file: Path | None = None
     """A file of such lines, in place of ``host_key``."""
     ca_file: Path | None = None
-    """Certificates (PEM) that vouch for an FTPS server; without it the system's own are trusted."""
+    """CA certificates (PEM) for an FTPS server. The default is the system's trust store."""
     collect_from: Folder = "Out"
     deliver_to: Folder = "In"
     pattern: Annotated[str, StringConstraints(min_length=1, pattern=r"^[^\x00-\x1f\x7f/]*$")] | None = None
@@ -64,9 +63,9 @@ class Connection(BaseModel):
     remove: bool = False
     """Whether a file is removed from the server once it is stored here."""
     every_seconds: float = Field(default=60.0, ge=1, le=86400)
-    """How often the server is looked at."""
+    """The polling interval."""
     timeout_seconds: float = Field(default=30.0, gt=0, le=100)
-    """How long the server may take for one step: to be reached, to let us in, to answer, to send the next block."""
+    """The timeout of one step: connecting, logging in, a response, or the next block."""
     transfer_seconds: float = Field(default=3600.0, gt=0)
     """How long one file may take altogether."""
 
@@ -101,12 +100,12 @@ class Connection(BaseModel):
 
     @property
     def remote(self) -> bool:
-        """Whether there is another side at all."""
+        """Whether a server or shared folder is configured."""
         return self.transport != "folder" or self.path is not None
 
     @property
     def address(self) -> str:
-        """Where the other side is, for logs and sentences: nothing secret."""
+        """The remote address, for logs and messages. It contains no secrets."""
         return f"{self.host}:{self.port_number}" if self.host else str(self.path or "")
 
     @property
@@ -115,13 +114,13 @@ class Connection(BaseModel):
         return self.port or _PORTS.get(self.transport, 0)
 
     def beside(self, folder: Path) -> "Connection":
-        """Return the same with relative paths read as relative to ``folder``."""
+        """Return the connection with relative paths resolved against ``folder``."""
         said = {name: value for name in _FILES if (value := getattr(self, name)) is not None}
         return self.model_copy(update={name: folder / value for name, value in said.items()})
 
 
 def check_host_keys(text: str) -> list[str]:
-    """Return the public key lines of a text, one a key. Raises ValueError, which tells nothing of the text."""
+    """Return a text's public keys, one per line. Raises ValueError without quoting the text."""
     lines = [line for line in map(str.strip, text.splitlines()) if line and not line.startswith("#")]
     if not lines:
         raise ValueError(f"no host key: {_KEY_LINE}")
@@ -131,9 +130,9 @@ def check_host_keys(text: str) -> list[str]:
 
 
 def _is_public_key(line: str) -> bool:
-    """Whether a line is type, key and perhaps a comment, with a whole key in it of the type that is said.
+    """Whether a line has a type, a complete key of that type, and optionally a comment.
 
-    A public key is a row of texts, each after its length in four bytes, of which the first is the type (RFC 4253 6.6).
+    A public key is a sequence of strings, each preceded by its four-byte length. The first is the type (RFC 4253 6.6).
     """
     kind, _, rest = line.partition(" ")
     try:

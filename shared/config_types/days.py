@@ -1,4 +1,4 @@
-"""Days as people write them."""
+"""A date setting that also accepts the British format."""
 
 import re
 from datetime import date

@@ -1,1 +1,1 @@
-"""Storage that every service has alike: engine, outbox, line fates, versioned facts, migrations, trust isolation."""
+"""Storage that all services use: engine, outbox, line outcomes, versioned facts, migrations, trust isolation."""

@@ -1,4 +1,4 @@
-"""Addresses of databases as their operators hand them out: libpq's options, in the words of our driver."""
+"""Parses a database URL, translating libpq's options into asyncpg's."""
 
 import os
 import re
@@ -29,7 +29,7 @@ _OF_LIBPQ: Final = frozenset(
         "target_session_attrs",
     }
 )
-"""Options that the driver understands in an address of its own, and not as arguments."""
+"""Options that asyncpg accepts only in a DSN, not as arguments."""
 
 _WITHOUT_EFFECT: Final = frozenset(
     {
@@ -64,7 +64,7 @@ _SEVERAL_HOSTS: Final = re.compile(r"^(?P<before>\w+://(?:[^/?#]*@)?)(?P<hosts>[
 
 @dataclass(frozen=True, slots=True)
 class Address:
-    """Where a database is, and how to speak with it."""
+    """A database's URL and connection options."""
 
     url: URL
     options: dict[str, Any] = field(default_factory=dict)
@@ -72,7 +72,7 @@ class Address:
 
 
 def read_address(url: str) -> Address:
-    """Take an address apart. Raises ConfigurationError, which never quotes it."""
+    """Parse a database URL. Raises ConfigurationError, which never quotes it."""
     try:
         found = make_url(_with_hosts_apart(url))
     except (ArgumentError, ValueError):
@@ -110,7 +110,7 @@ def _with_hosts_apart(url: str) -> str:
 
 
 def _by_the_system(said: Mapping[str, str]) -> bool:
-    """Whether the system's authorities vouch for the server: they were named, or a proof is wanted and nobody named."""
+    """Whether to use the system's trust store: it was named, or verification is on and no CA file was given."""
     if (named := said.get("sslrootcert")) is not None:
         return named == "system"
     return (

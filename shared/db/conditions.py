@@ -1,4 +1,4 @@
-"""Conditions that SQLAlchemy has no fitting word for."""
+"""SQL conditions that SQLAlchemy does not provide."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -7,5 +7,5 @@ from sqlalchemy import ARRAY, Column, ColumnElement, any_, cast
 
 
 def one_of(column: Column[Any], values: Iterable[object]) -> ColumnElement[bool]:
-    """Return the condition that a column has one of many values: one parameter and one statement, however many."""
+    """Return ``column = ANY(array)``, which is one parameter and one statement for any number of values."""
     return column == any_(cast(list(values), ARRAY(column.type)))

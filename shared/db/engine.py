@@ -18,38 +18,43 @@ from shared.db.session import Session
 from shared.transient import sqlstate
 
 STATEMENT_SECONDS: Final = 60
-"""Nothing hangs: a statement that takes longer is given up and tried again."""
+"""A statement that takes longer is cancelled and retried, so nothing hangs."""
 
 _SESSION: Final = "SET jit = off; SET plan_cache_mode = force_custom_plan"
-"""A plan kept from when a table was empty reads the whole of it for ever. Statements carry whole batches, so planning
-each anew costs nothing to speak of."""
+"""A plan cached while a table was empty would scan the whole table for ever.
+
+Statements carry whole batches, so planning each one costs almost nothing.
+"""
 
 LAZILY: Final = "set_config('synchronous_commit', 'off', true)"
-"""Selected in a transaction, it does not wait for the disk at its end. Only for what may be done again if the server
-dies within a second: a later transaction that waits makes this one last, too."""
+"""Select this in a transaction to commit without waiting for the disk.
+
+Use it only for work that can be redone if the server crashes within a second. A later synchronous commit makes this one
+durable too.
+"""
 
 READ_ONLY: Final = "25006"
-"""SQLSTATE of a change on a server that takes none."""
+"""The SQLSTATE of a write on a read-only server."""
 
 _CONFINE: Final = text("""
 SELECT set_config('esrbridge.vpd', :vpd, true), set_config(
     'role', coalesce(pg_get_userbyid(to_regrole(quote_ident(current_user || '_reader'))), :default_reader), true
 )
 """)
-"""Switches to the reader of the login, so services need no setting for the role prefix. An administrator has none."""
+"""Switches to the login's reader role, so services need no setting for the role prefix.
+
+An administrator has no reader role of its own, and gets the default.
+"""
 
 
 def make_engine(
     url: str, *, name: str, pool: int = 10, statement_seconds: int | None = STATEMENT_SECONDS, role: str = ""
 ) -> AsyncEngine:
-    """Return an engine for a ``postgresql://`` URL; ``name`` shows in ``pg_stat_activity``.
+    """Return an engine for a ``postgresql://`` URL; ``name`` appears in ``pg_stat_activity``.
 
-    ``pool``: the most connections it has. Those once opened are kept: opening one takes longer than most work for which
-    it is needed.
-
-    ``role``: whose rights to work with, where the login may take on others.
-
-    ``statement_seconds`` None sets no limit: for migrations, which may build an index or wait for another host's.
+    ``pool`` is the maximum number of connections. They stay open, because opening one takes longer than most of the
+    work. ``role`` is a role to switch to after logging in. ``statement_seconds=None`` disables the timeout, for
+    migrations, which may build an index or wait for another host.
     """
     address = read_address(url)
     engine = create_async_engine(
@@ -76,7 +81,7 @@ def make_engine(
 
 
 async def _connect(settings: str, **arguments: Any) -> Session:  # noqa: ANN401 - the driver's own
-    """Open a session. What PgBouncer refuses to be asked at the start is set once the session is there."""
+    """Open a session. Settings that PgBouncer refuses as startup parameters are set afterwards."""
     connection: Session = await asyncpg.connect(**arguments, connection_class=Session)  # type: ignore[no-untyped-call]
     try:
         await connection.execute(settings)
@@ -87,16 +92,16 @@ async def _connect(settings: str, **arguments: Any) -> Session:  # noqa: ANN401 
 
 
 def _leave_a_standby(failure: ExceptionContext) -> None:
-    """Drop every connection of the pool once one reaches a server that takes no changes.
+    """Discard all pooled connections once one reaches a read-only server.
 
-    After a failover the old connections still lead to the old primary; only new ones find the new one.
+    After a failover, existing connections still go to the old primary; only new ones reach the new one.
     """
     if sqlstate(failure.original_exception) == READ_ONLY:
         failure.is_disconnect = True
 
 
 class Reader:
-    """Read access for APIs: one trust at a time, enforced by row-level security, not by our WHERE clauses."""
+    """Read-only access for APIs, restricted to one trust by row-level security rather than by WHERE clauses."""
 
     def __init__(self, engine: AsyncEngine, service: str) -> None:
         self._engine = engine
@@ -104,7 +109,7 @@ class Reader:
 
     @asynccontextmanager
     async def trust(self, vpd: str) -> AsyncIterator[AsyncConnection]:
-        """Yield a connection that sees the rows of trust ``vpd`` only, and can change nothing."""
+        """Yield a read-only connection that sees only the rows of trust ``vpd``."""
         async with self._engine.begin() as connection:
             await connection.execute(_CONFINE, {"vpd": vpd, "default_reader": DEFAULT_ROLES.reader(self._service)})
             yield connection

@@ -1,4 +1,4 @@
-"""Versioned facts in the database; see ``shared.facts`` for what they are."""
+"""Stores versioned facts; see ``shared.facts``."""
 
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
@@ -20,9 +20,10 @@ from shared.records import Batch
 
 @dataclass(frozen=True, slots=True)
 class Stored:
-    """What became of a fact.
+    """The result of storing a fact.
 
-    ``repeats``: the line that said the very same before, if nothing came between. ``lost_by``: whose it was until now.
+    ``repeats`` is the earlier line with identical data, if nothing came in between. ``lost_by`` is the previous owner,
+    if the owner changed.
     """
 
     fate: Fate
@@ -31,7 +32,7 @@ class Stored:
 
 
 Again = Callable[[AsyncConnection, Mapping[tuple[str, str], Version]], Awaitable[None]]
-"""Has owners (trust, person) derived from again soon, each because of a version."""
+"""Schedules owners (trust, person) to be derived again, each with the version that caused it."""
 
 
 _LAZILY: Final = text(f"SELECT {LAZILY}")
@@ -63,17 +64,18 @@ class FactStore:
         again: Again,
         settle: Callable[[AsyncConnection, Batch], Awaitable[None]] | None = None,
     ) -> list[Stored]:
-        """Store a batch in a transaction of its own, so that whoever derives from now on sees it; tell of each fact.
+        """Store a batch in its own transaction, so that all later derivations see it; return each fact's result.
 
-        Deletions go first: a fact of the same batch that is older than one is then known to be superseded. ``settle``
-        may change the batch before, by what is stored. ``again`` is told who has lost a fact to somebody else: should
-        nobody derive from this batch after all, it could not be told any more.
+        Deletions are stored first, so that an older fact in the same batch is recognised as superseded.
+        ``prepare_batch`` may first change the batch according to what is stored. ``schedule_derivation`` gets the
+        people who lost a fact to another owner; if the batch were never derived, that information would otherwise be
+        gone.
 
-        A record that was edited after it had failed has the version of the original, and takes its place.
+        A replayed record that was edited has the version of the original, and replaces it.
         """
         async with engine.begin() as connection:
             if any(record.message.line for record, _ in (*batch.facts, *batch.deletions)):
-                # The fates of these lines are committed next, before anything is acknowledged, and that is waited for.
+                # The lines' outcomes are committed synchronously next, before any message is acknowledged.
                 await connection.execute(_LAZILY)
             if settle:
                 await settle(connection, batch)
@@ -87,14 +89,14 @@ class FactStore:
             return stored
 
     async def make_room(self, connection: AsyncConnection, facts: Sequence[Fact]) -> dict[tuple[str, str], Version]:
-        """Remove what other facts of the same keys and versions say; return whose it was."""
+        """Delete stored facts with the same key and version but other content; return their owners."""
         if not facts:
             return {}
         rows = await connection.execute(self._make_room, _columns(facts))
         return {(vpd, owner): Version(file, file_no, line) for vpd, owner, file, file_no, line in rows if owner}
 
     async def save(self, connection: AsyncConnection, facts: Sequence[Fact]) -> list[Stored]:
-        """Store facts and return the fate of each: applied, unchanged or superseded."""
+        """Store facts and return the outcome of each: applied, unchanged or superseded."""
         stored = [_SUPERSEDED] * len(facts)
         newest: dict[tuple[str, str, str, str], int] = {}
         for index, fact in enumerate(facts):
@@ -114,7 +116,7 @@ class FactStore:
         return stored
 
     async def delete(self, connection: AsyncConnection, deletions: Sequence[Deletion]) -> None:
-        """Leave tombstones; the newest version per key stands."""
+        """Store tombstones, keeping the newest version per key."""
         newest: dict[tuple[str, str, str], Deletion] = {}
         for one in sorted(deletions, key=lambda one: one.version.order):
             newest[one.vpd, one.entity, one.key] = one
@@ -124,7 +126,7 @@ class FactStore:
     async def owners(
         self, connection: AsyncConnection, said: Sequence[Fact | Deletion]
     ) -> dict[tuple[str, str, str], set[tuple[str, str]]]:
-        """Return (trust, person) of all facts that are stored under the keys of these, by trust, entity and key."""
+        """Return the owners (trust, person) of the facts stored under these keys, by trust, entity and key."""
         found: dict[tuple[str, str, str], set[tuple[str, str]]] = defaultdict(set)
         if said:
             for vpd, entity, key, owner in (await connection.execute(self._owners, _key_columns(said))).all():
@@ -145,8 +147,8 @@ class FactStore:
         return found
 
 
-# Rows are looked up with LATERAL and LIMIT or OFFSET: one by one, by index. Of a plain join the planner may think that
-# reading a trust's whole part of the table is cheaper, and while a first full file comes in it knows no better.
+# LATERAL with LIMIT or OFFSET forces an index lookup per row. With a plain join the planner may prefer to scan the
+# trust's whole part of the table, because it has no statistics while the first full file is loading.
 
 _UPSERT: Final = """
 WITH incoming AS (
@@ -181,8 +183,9 @@ FROM incoming i LEFT JOIN LATERAL (
     WHERE (d.vpd, d.entity, d.key) = (i.vpd, i.entity, i.key) LIMIT 1
 ) d ON TRUE) v
 """
-"""What repeats a line is told only where no slice of its key names somebody else: the last one said decides whose all
-are, and this one may be the last now.
+"""A repeat is reported only if no slice of the key has another owner.
+
+The newest slice decides the owner of all, and this one may now be the newest.
 """
 
 _MAKE_ROOM: Final = """
@@ -223,7 +226,7 @@ AND (f.slice = '' OR f.key = f.owner OR f.owner = (
     ORDER BY n.file_no DESC, n.line DESC LIMIT 1))
 ORDER BY f.vpd, f.owner, f.entity, f.key, f.slice
 """
-"""Date slices of one key may name different owners, when ESR corrects whose it is: all are the last one's."""
+"""Slices of one key may name different owners after a correction in ESR. All belong to the newest one's owner."""
 
 
 def _sql(statement: str, schema: str) -> TextClause:

@@ -1,6 +1,6 @@
-"""Removes everything that is stored of a trust that has left. Run by an administrator, beside services at work.
+"""Deletes all data of a trust that has left. An administrator runs it while the services are running.
 
-Its last settings stay: a message of the trust that is still on its way can then be handled instead of waiting for ever.
+The trust's last settings are kept, so that a message still in flight can be handled instead of waiting for ever.
 """
 
 from collections.abc import Awaitable, Callable
@@ -14,16 +14,16 @@ from shared.db.releases import SERVICES
 from shared.errors import ConfigurationError
 
 Rows = dict[str, int]
-"""How many, by service."""
+"""Row counts by service."""
 
 
 async def stored(engine: AsyncEngine, vpd: str) -> Rows:
-    """Return how many rows each service holds of a trust."""
+    """Return how many rows each service stores for a trust."""
     return await _in_every_table(engine, vpd, _count)
 
 
 async def forget(engine: AsyncEngine, vpd: str) -> Rows:
-    """Remove them, and return how many there were. Raises ConfigurationError while the trust is served."""
+    """Delete a trust's rows and return the counts. Raises ConfigurationError if the trust is still served."""
     async with engine.connect() as connection:
         if await connection.scalar(_SERVED, {"vpd": vpd}):
             raise ConfigurationError(
@@ -52,7 +52,7 @@ async def _count(connection: AsyncConnection, table: str, vpd: str) -> int:
 
 
 async def _remove(connection: AsyncConnection, table: str, vpd: str) -> int:
-    """Remove rows of a table, also of an audit, which lets nobody else do that."""
+    """Delete a trust's rows from a table, disabling the trigger that makes an audit table append-only."""
     kept = await connection.scalar(_KEPT, {"table": table})
     if kept:
         await connection.execute(text(f"ALTER TABLE {table} DISABLE TRIGGER USER"))
@@ -63,7 +63,7 @@ async def _remove(connection: AsyncConnection, table: str, vpd: str) -> int:
 
 
 async def forget_at(url: str, vpd: str, *, remove: bool) -> Rows:
-    """Count what is stored of a trust or, with ``remove``, remove it, with an administrator's login."""
+    """Count a trust's rows or, with ``remove``, delete them, using an administrator's login."""
     engine = make_engine(url, name="esrbridge-forget", statement_seconds=None)
     try:
         return await (forget if remove else stored)(engine, vpd)

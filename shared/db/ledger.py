@@ -1,4 +1,4 @@
-"""Line fates in the database: blocks of lines, locked in key order, changed in the transaction of the effect."""
+"""Stores line outcomes in blocks, which are locked in key order and updated in the effect's transaction."""
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
@@ -14,12 +14,12 @@ FileKey = tuple[str, str]
 """(trust, file name)."""
 
 LAST_BLOCK: Final = 2**31 - 1
-"""What the column holds; far beyond any file."""
+"""The largest value that the column can hold, far beyond any file."""
 
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """A line whose fate changed."""
+    """A line whose outcome changed."""
 
     file: FileKey
     before: Fate
@@ -40,7 +40,7 @@ class Ledger:
     async def decide(
         self, connection: AsyncConnection, fates: Iterable[tuple[FileKey, int, Fate]]
     ) -> dict[FileKey, list[LineFate]]:
-        """Record fates as the owner of the lines; return per file what now stands for these lines."""
+        """Record outcomes as the owner of the lines; return the stored outcomes of these lines, by file."""
         wanted: dict[tuple[str, str, int], list[tuple[int, Fate]]] = defaultdict(list)
         for (vpd, file), line, fate in fates:
             wanted[vpd, file, block_of(line)].append((line, fate))
@@ -53,7 +53,7 @@ class Ledger:
         return stands
 
     async def adopt(self, connection: AsyncConnection, said: Iterable[tuple[FileKey, LineFate]]) -> list[Change]:
-        """Take over fates that the owners of the lines announced; return those that were news."""
+        """Apply outcomes that the lines' owners published; return those that changed something."""
         wanted: dict[tuple[str, str, int], list[LineFate]] = defaultdict(list)
         for (vpd, file), one in said:
             wanted[vpd, file, block_of(one.line)].append(one)
@@ -70,7 +70,7 @@ class Ledger:
     async def take_over(
         self, connection: AsyncConnection, said: Iterable[tuple[FileKey, Range]]
     ) -> dict[FileKey, Counter[Fate]]:
-        """Take over fates that the owners of the lines announced; return by how much each file's account changes."""
+        """Apply published outcome ranges; return the change in each file's counts."""
         wanted: dict[tuple[str, str, int], list[Range]] = defaultdict(list)
         for (vpd, file), span in said:
             for index, part in by_block(span):
@@ -88,7 +88,7 @@ class Ledger:
     async def fates(
         self, connection: AsyncConnection, lines: Iterable[tuple[FileKey, int]]
     ) -> dict[tuple[FileKey, int], Fate]:
-        """Return the fates of lines of any files; lines without one are left out."""
+        """Return the outcomes of lines of any files, omitting lines that have none."""
         wanted: dict[tuple[str, str, int], list[int]] = defaultdict(list)
         for (vpd, file), line in lines:
             wanted[vpd, file, block_of(line)].append(line)
@@ -102,12 +102,12 @@ class Ledger:
         return found
 
     async def blocks(self, connection: AsyncConnection, file: FileKey) -> list[Block]:
-        """Return every block of a file that has a fate in it."""
+        """Return every block of a file that contains an outcome."""
         rows = await connection.execute(self._read, {"vpd": file[0], "file": file[1]})
         return [Block(row.block, bytearray(row.cells)) for row in rows]
 
     async def block(self, connection: AsyncConnection, file: FileKey, line: int) -> Block | None:
-        """Return the block that holds a line; None when none of its lines has a fate."""
+        """Return the block that contains a line; None if none of its lines has an outcome."""
         if block_of(line) > LAST_BLOCK:
             return None
         found = await connection.execute(self._read_one, {"vpd": file[0], "file": file[1], "block": block_of(line)})
@@ -115,7 +115,7 @@ class Ledger:
         return Block(row.block, bytearray(row.cells)) if row else None
 
     async def count(self, connection: AsyncConnection, file: FileKey) -> Counter[Fate]:
-        """Return how many lines of a file met which fate."""
+        """Count a file's lines by outcome."""
         return Counter(one.fate for block in await self.blocks(connection, file) for one in block.lines())
 
     async def _locked(

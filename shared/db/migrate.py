@@ -1,8 +1,8 @@
-"""Schemas, roles and migrations: one schema, one login role and one Alembic history per service, and one for settings.
+"""Migrates the database: one schema, login role and Alembic history per service, and a schema for settings.
 
-Run by ``esrbridge migrate`` with an administrator's login, beside services at work. A change of a table waits for
-whoever uses it, and everybody else waits behind the change; so it waits for a moment only, lets them pass, and tries
-again. docs/postgresql.md says what a migration may do.
+``esrbridge migrate`` runs this with an administrator's login while the services are running. A table change waits for
+the table's users and blocks everyone behind it, so it uses a short lock timeout and retries. docs/postgresql.md says
+what a migration may do.
 """
 
 import asyncio
@@ -27,22 +27,22 @@ from shared.transient import reason, sqlstate
 __all__ = ["config_for", "login", "migrate", "migrate_at", "run_environment"]
 
 LOCK_MILLISECONDS: Final = 500
-"""How long a change waits for a table, and others behind it."""
+"""How long a change waits for a table, blocking others behind it."""
 
 PAUSE: Final = 1.0
-"""Seconds for the others, before a change tries again."""
+"""The delay before a change is retried, which lets the blocked statements run."""
 
 ATTEMPTS: Final = 400
-"""How often it tries: about ten minutes."""
+"""About ten minutes of retries."""
 
 _INSUFFICIENT_PRIVILEGE: Final = "42501"
 
 
 async def migrate(engine: AsyncEngine, passwords: Mapping[str, str], services: Sequence[str] = SERVICES) -> None:
-    """Bring the database to this release. Safe to run again, and while the previous release is still running.
+    """Migrate the database to this release. Idempotent, and safe while the previous release is running.
 
-    It uses the default roles without checking whose they are, so it is for copies on a server that is not shared; an
-    installation is migrated by ``migrate_at``. Raises DatabaseBusyError when somebody keeps a table for too long.
+    It uses the default roles without checking which database owns them, so it is for copies on a server that is not
+    shared; use ``migrate_at`` for an installation. Raises DatabaseBusyError if a table stays locked for too long.
     """
     async with _turn(engine):
         await _migrate_schemas(engine, DEFAULT_ROLES, passwords, services)
@@ -63,7 +63,7 @@ async def _migrate_schemas(
 
 @asynccontextmanager
 async def _turn(engine: AsyncEngine) -> AsyncIterator[None]:
-    """Keep other hosts from migrating. Who waits holds no transaction: building an index waits for all of them."""
+    """Stop other hosts from migrating. Waiters hold no transaction, because building an index waits for all of them."""
     async with engine.connect() as holder:
         await holder.execution_options(isolation_level="AUTOCOMMIT")
         while True:
@@ -77,7 +77,7 @@ async def _turn(engine: AsyncEngine) -> AsyncIterator[None]:
 
 
 async def _bring(engine: AsyncEngine, roles: Roles, service: str, password: str) -> None:
-    """Bring one schema to this release, each migration and the rights of each table in a transaction of its own."""
+    """Migrate one schema. Each migration, and each table's grants, has its own transaction."""
 
     async def prepare(connection: AsyncConnection) -> None:
         async with connection.begin():
@@ -99,7 +99,7 @@ async def _bring(engine: AsyncEngine, roles: Roles, service: str, password: str)
 
 
 async def _bring_settings(engine: AsyncEngine, roles: Roles) -> None:
-    """Bring the one schema that all services share to this release."""
+    """Migrate the schema that all services share."""
 
     async def prepare(connection: AsyncConnection) -> None:
         async with connection.begin():
@@ -119,7 +119,7 @@ async def _bring_settings(engine: AsyncEngine, roles: Roles) -> None:
 
 
 async def _patiently(engine: AsyncEngine, schema: str, step: Callable[[AsyncConnection], Awaitable[None]]) -> None:
-    """Do a step that others may be in the way of, again and again. What it committed it does not do twice."""
+    """Run a step, retrying while it conflicts with other locks. Committed parts are not repeated."""
     for _ in range(ATTEMPTS):
         try:
             async with engine.connect() as connection:
@@ -127,9 +127,9 @@ async def _patiently(engine: AsyncEngine, schema: str, step: Callable[[AsyncConn
                 try:
                     await step(connection)
                 except BaseException:
-                    await connection.invalidate()  # the next one to use it must not inherit our impatience
+                    await connection.invalidate()  # the next user must not inherit our lock timeout
                     raise
-                await connection.rollback()  # of a look at the revision
+                await connection.rollback()  # ends the transaction that read the revision
                 await _wait_at_most(connection, 0)
         except DBAPIError as error:
             if reason(error) is not DatabaseBusyError or sqlstate(error) not in _IN_THE_WAY:
@@ -143,7 +143,7 @@ async def _patiently(engine: AsyncEngine, schema: str, step: Callable[[AsyncConn
 
 
 _IN_THE_WAY: Final = frozenset({"40P01", "55P03"})
-"""SQLSTATEs of a lost deadlock, and of a lock that was not to be had in time."""
+"""The SQLSTATEs of a deadlock and of a lock timeout."""
 
 
 async def _wait_at_most(connection: AsyncConnection, milliseconds: int) -> None:

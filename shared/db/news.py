@@ -1,4 +1,4 @@
-"""Which facts of a batch something may follow from: a full file tells everything anew, nearly all of it known."""
+"""Selects the facts of a batch that need deriving. A full file repeats everything, and nearly all is unchanged."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -12,14 +12,13 @@ from shared.facts import Fact
 from shared.records import Batch, Record
 
 ACTED_ON: Final = frozenset((Fate.APPLIED, Fate.UNCHANGED))
-"""Fates of lines from which all has followed that can. Those that wait or failed have another chance when they are
-repeated."""
+"""Outcomes of fully processed lines. Parked and failed lines get another chance when they are repeated."""
 
 
 async def news(
     connection: AsyncConnection, ledger: Ledger, batch: Batch, stored: Sequence[Stored]
 ) -> list[tuple[Record, Fact]]:
-    """Return the facts of a batch without those that repeat a line which was acted on."""
+    """Return a batch's facts, except those that repeat a fully processed line."""
     fates = await ledger.fates(connection, [one.repeats for one in stored if one.repeats])
     return [
         said

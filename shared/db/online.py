@@ -1,4 +1,4 @@
-"""Changes to large tables that keep nobody waiting, for migrations."""
+"""Non-blocking changes to large tables, for migrations."""
 
 from collections.abc import Sequence
 
@@ -9,16 +9,15 @@ from alembic import op
 def create_index(
     name: str, table: str, columns: Sequence[str | sa.TextClause], *, schema: str, where: str = "", unique: bool = False
 ) -> None:
-    """Build an index while others go on reading and writing its table.
+    """Build an index concurrently with reads and writes.
 
-    It commits what its migration did before it, and is done again from the start when it was broken off: give it a
-    migration of its own, with nothing else in it.
+    It commits the migration's earlier work, and starts over if it was interrupted, so give it a migration of its own.
     """
     patience = op.get_bind().scalar(sa.text("SHOW lock_timeout"))
     with op.get_context().autocommit_block():
-        # It waits for transactions that are older than itself, and nobody waits behind it meanwhile.
+        # It waits for older transactions, but blocks nobody meanwhile.
         op.execute("SET lock_timeout = 0")
-        # What a broken-off attempt left is invalid, and would be taken for the index.
+        # An interrupted attempt leaves an invalid index under this name.
         op.drop_index(name, table, schema=schema, if_exists=True, postgresql_concurrently=True)
         op.create_index(
             name,

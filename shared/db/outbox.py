@@ -1,7 +1,7 @@
-"""The transactional outbox: what a transaction decided to say is committed with it, then published.
+"""The transactional outbox: messages are committed with the transaction that produced them, then published.
 
-Publishing follows the commit at once; what a crash or an absent broker left behind is swept later. Message ids are
-derived from their causes, so saying a thing twice does no harm.
+They are published straight after the commit; a sweep publishes those left behind by a crash or a broker outage. Message
+ids are derived from their causes, so publishing twice is harmless.
 """
 
 import itertools
@@ -22,15 +22,15 @@ from shared.messaging.broker import Broker
 from shared.messaging.message import Message
 
 SWEEP_AFTER_SECONDS: Final = 5
-"""Age at which the sweeper takes a row: younger ones are still in the hands of their transaction's process."""
+"""The age at which the sweep takes a row. A younger one is still being published by its own process."""
 
 SWEEP_ROWS: Final = 50
 
 FULL_PAUSE: Final = 60.0
-"""Seconds until what a full queue did not take is published again: each time the other queues get it once more."""
+"""The delay before retrying rows that a full queue refused. Each retry duplicates them in the other queues."""
 
 _FIRST: Final = ("", 0)
-"""Before every row."""
+"""Sorts before every row."""
 
 _FULL: Final = "a queue is at its length limit; its consumer has to catch up first"
 
@@ -48,9 +48,9 @@ class Outbox:
         self._alone = engine.execution_options(isolation_level="AUTOCOMMIT")
         self._broker = broker
         self.stuck: dict[str, str] = {}
-        """Trusts with messages that the broker does not take, and the code why."""
+        """Trusts with undeliverable messages, and the error code."""
         self._behind = _FIRST
-        """The row behind which the sweeper goes on, where a full queue did not take what is before."""
+        """The row after which the sweep continues, when a full queue refused earlier rows."""
         self._full = False
         self._full_until = 0.0
         table = f"{schema}.outbox"
@@ -58,7 +58,7 @@ class Outbox:
             tables.outbox(MetaData(schema=schema)), ("vpd", "messages"), returning=("vpd", "id")
         )
         these = "(vpd, id) IN (SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:id AS bigint[])))"
-        # Should it be lost, the messages are published again.
+        # If this commit is lost, the messages are only published again.
         lazily = f"(SELECT {LAZILY}) AS lazily"
         self._done = text(
             f"DELETE FROM {table} USING {lazily} WHERE {these}"
@@ -95,9 +95,9 @@ class Outbox:
         return [(row.vpd, row.id) for row in rows]
 
     async def publish(self, keys: Sequence[tuple[str, int]], messages: Sequence[Message]) -> None:
-        """Publish committed messages. When that fails they are left for the sweeper, safe in the table.
+        """Publish committed messages. On failure they stay in the table for the sweep.
 
-        Nothing is raised for it: what the transaction decided stands, and must not be given up for the broker's sake.
+        Nothing is raised then: the transaction has committed, and a broker failure must not dead-letter its input.
         """
         if not keys:
             return
@@ -135,12 +135,12 @@ class Outbox:
         return len(published)
 
     async def reopen(self) -> None:
-        """With a broker that forgets: publish everything again that was not known to be consumed when we stopped."""
+        """For a non-durable broker: republish everything that was not known to be consumed at shutdown."""
         async with self._engine.begin() as connection:
             await connection.execute(self._reopen)
 
     async def forget(self) -> None:
-        """With a broker that forgets: its queues are empty now, so what was published has been consumed."""
+        """For a non-durable broker whose queues are now empty: delete the published rows, which have been consumed."""
         async with self._engine.begin() as connection:
             await connection.execute(self._forget)
 
@@ -150,12 +150,12 @@ class Outbox:
             return int(await connection.scalar(self._waiting) or 0)
 
     async def age(self) -> float:
-        """Return for how many seconds the oldest of them has waited; 0 when there is none."""
+        """Return the age in seconds of the oldest unpublished row; 0 if there is none."""
         async with self._engine.connect() as connection:
             return float(await connection.scalar(self._age) or 0)
 
     async def _publish_rows(self, rows: Sequence[Row[*tuple[Any, ...]]]) -> list[tuple[str, int]]:
-        """Publish rows and return their keys. A row that the broker does not take stays, and bars no other."""
+        """Publish rows and return their keys. A row that the broker refuses stays, without blocking the others."""
         try:
             await self._broker.publish([message for row in rows for message in _DECODER.decode(row.messages)])
         except (UndeliverableError, BrokerRefusedError) as error:

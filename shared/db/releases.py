@@ -1,4 +1,4 @@
-"""Whether a database is as this release makes it, told without reading its migrations."""
+"""Checks whether a database is migrated to this release, without importing the migrations."""
 
 from importlib import resources
 from typing import Final
@@ -15,11 +15,11 @@ HISTORIES: Final = {
     **{service: f"services.{service}.migrations" for service in SERVICES},
     SETTINGS: "shared.settings.migrations",
 }
-"""Where the migrations of each schema are."""
+"""The package that contains each schema's migrations."""
 
 
 def newest(schema: str) -> str:
-    """Return the newest migration of a schema: their files are numbered, and each is called by its number."""
+    """Return a schema's newest revision. Migration files are numbered, and each revision is named after its number."""
     files = resources.files(HISTORIES[schema]).joinpath("versions").iterdir()
     return f"{schema}_{max(file.name[:4] for file in files if file.name.endswith('.py'))}"
 

@@ -1,7 +1,7 @@
-"""A session with PostgreSQL that knows the types of arrays, once one of this process has asked for them.
+"""An asyncpg connection that caches array type introspection for the whole process.
 
-The driver asks the server in each session anew how the elements of a type of array are to be read. An answer takes 10
-to 20 ms, longer than most of the work for which a session is opened.
+asyncpg queries the server for an array type's elements in every new session. That takes 10 to 20 ms, longer than most
+of the work for which a session is opened.
 """
 
 from collections.abc import Iterable
@@ -11,18 +11,18 @@ from typing import Any, ClassVar, Final
 from asyncpg import Connection
 
 FIRST_OF_ITS_OWN: Final = 16_384
-"""From this number on, types were made in the database itself. The others are the same everywhere."""
+"""Types from this OID on were created in the database. Lower ones are the same on every server."""
 
 
 @dataclass(frozen=True, slots=True)
 class _NoStatement:
-    """Stands for the statement that asked for the types. Having a name, it took the place of no unnamed one."""
+    """Stands in for the introspection statement. It has a name, so asyncpg assumes no unnamed one was replaced."""
 
     name: str = "known"
 
 
 class Session(Connection):
-    """A connection as the driver makes it, but for one question."""
+    """A standard asyncpg connection, except that type introspection is cached."""
 
     known: ClassVar[dict[frozenset[int], Any]] = {}
 

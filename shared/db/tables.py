@@ -1,4 +1,4 @@
-"""Tables that several services have alike, each in its own schema. Every primary key starts with the trust."""
+"""Tables that several services have, each in its own schema. Every primary key starts with the trust."""
 
 from typing import Final
 
@@ -25,7 +25,7 @@ from shared.service.credentials import get_credential
 
 
 def outbox(metadata: MetaData) -> Table:
-    """What a transaction decided to say. One row holds all messages of one trust from one transaction."""
+    """Messages to publish. One row holds all of one trust's messages from one transaction."""
     return Table(
         "outbox",
         metadata,
@@ -38,7 +38,7 @@ def outbox(metadata: MetaData) -> Table:
 
 
 def line_fates(metadata: MetaData) -> Table:
-    """The fates of blocks of lines; see ``shared.accounting``."""
+    """Line outcomes in blocks; see ``shared.accounting``."""
     return Table(
         "line_fates",
         metadata,
@@ -50,12 +50,15 @@ def line_fates(metadata: MetaData) -> Table:
 
 
 FACTS_FILL: Final = 50
-"""Per cent of a page that new facts fill. A full file gives each fact its version anew: where the page has room for
-that, no index has to change, which halves the work. Without it the table would grow as large, and be slower."""
+"""The percentage of a page that new facts fill.
+
+A full file updates every fact's version. With room on the page no index has to change, which halves the work. Without
+it the table would grow just as large, and be slower.
+"""
 
 
 def facts(metadata: MetaData) -> Table:
-    """What ESR and the LMS said, one row a fact, under the version (file number, line) that said it last."""
+    """Records from ESR and the LMS, one row per fact, with the latest version (file number, line)."""
     return Table(
         "facts",
         metadata,
@@ -74,7 +77,7 @@ def facts(metadata: MetaData) -> Table:
 
 
 def deletions(metadata: MetaData) -> Table:
-    """Tombstones: facts of this key with an older version are dead, whenever they arrive."""
+    """Tombstones: facts of this key with an older version are deleted, whenever they arrive."""
     return Table(
         "deletions",
         metadata,
@@ -87,7 +90,7 @@ def deletions(metadata: MetaData) -> Table:
 
 
 def nights(metadata: MetaData) -> Table:
-    """The steps of a service's nights, one row a day: see ``shared.nights``."""
+    """A service's scheduled steps, one row per step and day: see ``shared.nights``."""
     return Table(
         "nights",
         metadata,
@@ -114,7 +117,7 @@ def credential_column() -> Column[str]:
 
 
 def night_runs(metadata: MetaData) -> Table:
-    """Steps that somebody had run again for a date, with who and why."""
+    """Steps that an operator ran again for a date, with who and why."""
     return Table(
         "night_runs",
         metadata,
@@ -134,7 +137,7 @@ def night_runs(metadata: MetaData) -> Table:
 
 
 def retellings(metadata: MetaData) -> Table:
-    """What of a trust's state is to be told again: see ``shared.retelling``."""
+    """The parts of a trust's state that are waiting to be republished: see ``shared.retelling``."""
     return Table(
         "retellings",
         metadata,
@@ -148,7 +151,7 @@ def retellings(metadata: MetaData) -> Table:
 
 
 def told(metadata: MetaData) -> Table:
-    """How many events that rest on a file were told: see ``shared.db.numbered.told``."""
+    """Sequence counters for the events derived from each file: see ``shared.db.numbered.told``."""
     return Table(
         "told",
         metadata,
@@ -166,7 +169,7 @@ def told(metadata: MetaData) -> Table:
 
 
 def gates(metadata: MetaData) -> Table:
-    """Up to which file of each stream everything was heard: see ``shared.db.numbered.heard``."""
+    """The newest file of each stream whose events have all been received: see ``shared.db.numbered.heard``."""
     return Table(
         "gates",
         metadata,
@@ -177,7 +180,7 @@ def gates(metadata: MetaData) -> Table:
 
 
 def waiting(metadata: MetaData) -> Table:
-    """Files that are wholly accounted for, and whose gates are not open yet."""
+    """Complete files whose barriers are still closed."""
     return Table(
         "waiting",
         metadata,
@@ -190,7 +193,7 @@ def waiting(metadata: MetaData) -> Table:
 
 
 def heard(metadata: MetaData) -> Table:
-    """Which events of files whose gates are not open were heard, and how many there are."""
+    """The sequence numbers received, and the totals expected, for files whose barriers are closed."""
     return Table(
         "heard",
         metadata,

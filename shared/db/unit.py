@@ -1,4 +1,4 @@
-"""The unit of work: state, line fates, events and dead letters of one decision commit together or not at all."""
+"""The unit of work: state, line outcomes, events and dead letters commit together or not at all."""
 
 from collections import Counter
 from collections.abc import AsyncIterator, Sequence
@@ -25,7 +25,7 @@ REASON_LENGTH: Final = 500
 
 
 class Unit:
-    """What one transaction collects besides its SQL."""
+    """Collects a transaction's messages and line outcomes, to be written just before it commits."""
 
     def __init__(self, connection: AsyncConnection, timestamp: int) -> None:
         self.connection = connection
@@ -33,30 +33,30 @@ class Unit:
         self.messages: list[Message] = []
         self.fates: dict[tuple[FileKey, int], Fate] = {}
         self.codes: dict[FileKey, dict[int, str]] = {}
-        """Why lines were given up."""
+        """The error codes of dead-lettered lines."""
         self.files: dict[FileKey, FileNumber] = {}
-        """Files whose records were handled: with their lines' fates goes how many events rest on them."""
+        """Files whose records were handled. Their event counts are published with the outcomes."""
         self.told_again: dict[FileKey, list[Count]] = {}
-        """How many events rest on files of which everything was told again."""
+        """The event counts of files whose state has been republished."""
 
     def settle(self, vpd: str, file: str, line: int, fate: Fate) -> None:
-        """Give a line its fate. A message that no line caused (``line`` 0) needs none."""
+        """Set a line's outcome. A message without a source line (``line`` 0) has none."""
         if line:
             self.fates[(vpd, file), line] = fate
 
     def settle_record(self, message: Message, fate: Fate) -> None:
-        """Give the line of a record its fate, once whatever follows from the record is told."""
+        """Set a record's outcome, once all events that follow from it have been emitted."""
         self.settle(message.vpd, message.file, message.line, fate)
         self.files[message.vpd, message.file] = (message.vpd, message.stream, message.file_no)
 
     def settles(self, vpd: str, file: str, line: int) -> bool:
-        """Whether this unit gives that line a fate."""
+        """Whether this unit of work sets that line's outcome."""
         return ((vpd, file), line) in self.fates
 
     def emit(self, event: events.Event, *identity: str | int) -> None:
         """Publish an event once the transaction is committed.
 
-        ``identity`` is what makes this event the same event when it is said again: a key and its revision.
+        ``identity``, usually a key and its revision, determines the message id, so a republished event keeps it.
         """
         name = events.NAMES[type(event)]
         cause = event.cause
@@ -76,13 +76,13 @@ class Unit:
         )
 
     def dead_letter(self, message: Message, queue: str, error: Exception) -> None:
-        """Give up on one message for good: keep it with its reason, and give its line the fate dead-lettered."""
+        """Dead-letter a message with its reason, and set its line's outcome accordingly."""
         self.settle_record(message, Fate.DEAD_LETTERED)
         self.codes.setdefault((message.vpd, message.file), {})[message.line] = describe(error)[0]
         self.put_aside(message, queue, error)
 
     def put_aside(self, message: Message, queue: str, error: Exception) -> None:
-        """Send a message to the dead letters of ``queue`` with its reason; its line's fate is the caller's matter."""
+        """Send a message to the dead-letter queue of ``queue`` with its reason. The caller sets the line's outcome."""
         code, reason = describe(error)
         letter = Message(
             exchange=DEAD,
@@ -106,9 +106,9 @@ class Unit:
 
 
 def describe(error: Exception) -> tuple[str, str]:
-    """Return code and sentence of a failure.
+    """Return an error's code and message.
 
-    Of an error not of our tree only the class is told: its text may hold personal data.
+    For an error that is not a ``BridgeError`` only the class is given, because its text may contain personal data.
     """
     if isinstance(error, RecordError):
         return error.record_code, error.sentence
@@ -118,7 +118,7 @@ def describe(error: Exception) -> tuple[str, str]:
 
 
 class Work:
-    """Units of work of one service."""
+    """Opens units of work for one service."""
 
     def __init__(self, service: str, engine: AsyncEngine, broker: Broker, clock: Clock) -> None:
         self.service = service
@@ -131,12 +131,12 @@ class Work:
         self.told = Told(service) if service in NUMBERED else None
 
     def reading(self) -> AsyncConnection:
-        """Open a connection for questions. Without a transaction around them they cost a third of the statements."""
+        """Open an autocommit connection for queries, which needs a third of the round trips of a transaction."""
         return self._questions.connect()
 
     @asynccontextmanager
     async def unit(self) -> AsyncIterator[Unit]:
-        """Open a transaction; on leaving without error write fates and outbox, commit, then publish."""
+        """Open a transaction. On success, write the outcomes and the outbox, commit, then publish."""
         async with self.engine.begin() as connection:
             unit = Unit(connection, int(self.clock.now().timestamp()))
             yield unit
@@ -146,12 +146,12 @@ class Work:
         await self.outbox.publish(keys, sorted(unit.messages, key=lambda message: message.vpd))
 
     async def give_up(self, message: Message, queue: str, error: Exception) -> None:
-        """Dead-letter a message whose handling failed for good: what consumers do in the end."""
+        """Dead-letter a message that failed permanently. Consumers call this as their last resort."""
         async with self.unit() as unit:
             unit.dead_letter(message, queue, error)
 
     async def forget(self, vpd: str) -> None:
-        """Remove counts of a trust's events that nobody asks for any more."""
+        """Delete a trust's old event counters."""
         if self.told:
             async with self.engine.begin() as connection:
                 await self.told.forget(connection, vpd)

@@ -1,7 +1,7 @@
-"""The language of ESR files: profiles (what files look like), reading, checking and writing.
+"""The ESR file format: profiles, reading, validation and writing.
 
-Start at ``load_profile``; then ``check_structure`` says whether a file may be read, ``read_records`` reads it,
-``write_records`` writes one, and ``prove_file`` proves it before it leaves.
+Start with ``load_profile``. ``check_structure`` checks that a file is readable, ``read_records`` reads it,
+``write_records`` writes one, and ``prove_file`` verifies it before it is sent.
 """
 
 import sys
@@ -60,6 +60,6 @@ _MOVED = {
     "syntax": syntax,
     "yaml_source": yaml_source,
 }
-"""Modules by the names that they had in this package in release 0.1.0: imports written then go on working."""
+"""Module aliases that keep imports written for release 0.1.0 working."""
 
 sys.modules.update({f"{__name__}.{name}": module for name, module in _MOVED.items()})

@@ -1,7 +1,8 @@
-"""The contract of what leaves: a file is read by our own reader, as strictly as any that comes in, before it is sent.
+"""Verifies outgoing files with our own reader, as strictly as incoming ones, before they are sent.
 
-A specification and its implementation once disagreed about the digits of a VPD, and a trust's data lead noticed first
-(HEE's TIS-ESR). Here a trust's VPD is proved against its profile before anything is written, and each file after it.
+In HEE's TIS-ESR, the specification and implementation once disagreed about the length of a VPD, and a trust's data lead
+noticed first. Here a trust's VPD is checked against its profile before anything is written, and each file is checked
+afterwards.
 """
 
 from datetime import date
@@ -18,10 +19,10 @@ _SOME_DAY = date(2026, 3, 2)
 
 
 def prove_file(profile: Profile, name: str, content: Path | bytes, *, vpd: str) -> None:
-    """Read a file that is about to go to ESR, in bounded memory; return if ESR will find nothing wrong with its form.
+    """Verify the format of a file that is about to go to ESR, in bounded memory.
 
-    Raises FileRefusedError with the first fault: of the file (``F...``), or of a record (``R...``, warnings apart). A
-    record type that files of its kind do not have is a fault here. The sentence holds no value from the file.
+    Raises FileRefusedError with the first file error (``F...``) or record error (``R...``, except warnings). A record
+    type that does not belong in this kind of file is an error here. The message contains no value from the file.
     """
     found = check_structure(content, profile, name=name, vpd=vpd, flow="lms_to_esr", max_faults=1)
     if found.faults:
@@ -40,9 +41,9 @@ def _refusal(fault: Fault) -> FileRefusedError:
 
 
 def check_vpd(profile: Profile, vpd: str) -> None:
-    """Prove that a trust's VPD fits its profile: every kind of file can be named, and every column for it filled.
+    """Check that a trust's VPD fits every file name and VPD column of its profile.
 
-    Raises ConfigurationError with a sentence that names what does not fit.
+    Raises ConfigurationError naming what does not fit.
     """
     for code in sorted(profile.kinds):
         try:

@@ -1,7 +1,7 @@
-"""One vocabulary for everything that can be wrong with a file or a record.
+"""Validation error codes for files and records.
 
-File codes refuse or hold a whole file. ``R1xx`` codes speak of one record's form, ``B2xx`` codes of its meaning.
-The codes are this project's own: no public list of ESR's messages exists.
+File codes reject or hold a whole file. ``R1xx`` codes concern a record's format, ``B2xx`` codes its meaning. The codes
+are this project's own: there is no public list of ESR's messages.
 """
 
 from collections import Counter
@@ -12,7 +12,7 @@ from shared.codes import Code, LmsCode
 
 
 class FileCode(Code):
-    """What can be wrong with a whole file."""
+    """Errors that concern a whole file."""
 
     F000 = (
         "F000",
@@ -127,7 +127,7 @@ class FileCode(Code):
 
 
 class RecordCode(Code):
-    """What can be wrong with one record: its form (``R1xx``) or its meaning (``B2xx``)."""
+    """Errors in one record: its format (``R1xx``) or its meaning (``B2xx``)."""
 
     R101 = (
         "R101",
@@ -267,7 +267,7 @@ class RecordCode(Code):
 
     @property
     def warning(self) -> bool:
-        """Whether the record is loaded all the same."""
+        """Whether the record is still loaded."""
         return self in _WARNINGS
 
 
@@ -281,16 +281,16 @@ _WARNING_VALUES = frozenset(code.value for code in _WARNINGS)
 
 
 def is_warning(code: str) -> bool:
-    """Whether a file or a record with a fault of this code is loaded all the same."""
+    """Whether a file or record with this code is still loaded."""
     return code in _WARNING_VALUES
 
 
 @dataclass(frozen=True, slots=True)
 class Fault:
-    """One thing wrong at one place.
+    """One validation error and its location.
 
-    ``line`` counts from 1 in the file and is 0 where no line is meant. ``column`` is the profile's name of it.
-    ``text`` never holds a value from the file except record types, counts, file names and VPDs.
+    ``line`` is 1-based, or 0 if no line applies. ``column`` is the column's name in the profile. ``text`` never
+    contains a value from the file except record types, counts, file names and VPDs.
     """
 
     code: str
@@ -300,15 +300,15 @@ class Fault:
 
     @property
     def warning(self) -> bool:
-        """Whether the record is loaded all the same."""
+        """Whether the record is still loaded."""
         return is_warning(self.code)
 
 
 @dataclass(slots=True)
 class FaultList:
-    """Lists the first ``limit`` faults and counts all of them, so that a bad file cannot fill the memory.
+    """Lists the first ``limit`` errors and counts all of them, so that a bad file cannot exhaust memory.
 
-    ``on_fault`` hears every one.
+    ``on_fault`` is called for every error.
     """
 
     limit: int
@@ -317,7 +317,7 @@ class FaultList:
     counts: Counter[str] = field(default_factory=Counter)
 
     def add(self, fault: Fault) -> None:
-        """Count the fault, and list it while there is room."""
+        """Count the error, and list it if the limit allows."""
         self.counts[fault.code] += 1
         if self.on_fault is not None:
             self.on_fault(fault)

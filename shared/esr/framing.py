@@ -1,11 +1,10 @@
-"""From lines to rows: which lines belong together, and what kind of row each is.
+"""Groups lines into rows and classifies each row.
 
-Both passes over a file (``structure`` and ``reader``) stand on this one, so that they cannot disagree about how many
-data records a file has, where each begins and where it ends.
-
-A line break inside a value breaks a record in two. It is mended here: lines that begin with no record type of their
-file belong to the record before them if together they have exactly its columns. So one stray byte parks one record,
-not the file (HEE's TIS-ESR lost whole batches to a single character).
+Both passes over a file (``structure`` and ``reader``) use this module, so they always agree on the number of data
+records and on where each begins and ends.
+A line break inside a value splits a record. Lines that do not begin with a known record type are joined to the
+preceding record if together they have exactly its columns. A stray byte therefore parks one record, not the file (HEE's
+TIS-ESR lost whole batches to a single character).
 """
 
 import re
@@ -22,7 +21,7 @@ MAX_PARTS = 8
 
 
 class Position(NamedTuple):
-    """A place between two rows: bytes, lines and data records before it."""
+    """A position between two rows: the number of bytes, lines and data records before it."""
 
     offset: int
     line: int
@@ -59,7 +58,7 @@ Row = tuple[Form, bytes, bytes, int, int, int]
 
 
 class _Line(NamedTuple):
-    """One line that is held back. ``text`` is None for one that is too long."""
+    """A buffered line. ``text`` is None if the line is too long."""
 
     number: int
     code: bytes
@@ -68,7 +67,7 @@ class _Line(NamedTuple):
 
 
 class Frame:
-    """What the lines of one kind of file may be. Safe to share."""
+    """The framing rules for one kind of file. Safe to share."""
 
     def __init__(self, profile: Profile, kind: Kind) -> None:
         self.delimiter = profile.delimiter.encode("ascii")
@@ -81,9 +80,9 @@ class Frame:
         self._type = _type_pattern({*profile.ignored_types, *(layout.code for layout in profile.records.values())})
 
     def typed(self, code: bytes) -> bool:
-        """Whether a first column has the shape of a record type, known or not.
+        """Whether a first column looks like a record type, known or not.
 
-        A line that begins otherwise is a broken line, and its beginning may be anybody's name: it is never repeated.
+        Any other line is a fragment that may begin with a person's name, so its start is never quoted.
         """
         return self._type.fullmatch(code) is not None
 
@@ -99,14 +98,14 @@ def _type_pattern(known: set[str]) -> re.Pattern[bytes]:
 
 
 def read_rows(file: Readable, frame: Frame, start: Position = START) -> Iterator[Row]:
-    """The rows after ``start``, where ``file`` must stand; blank lines are passed over.
+    """Yield the rows after ``start``, skipping blank lines. ``file`` must be positioned at ``start``.
 
-    A row is held back until the next line has shown that it does not go on there.
+    Each row is buffered until the next line shows that it does not continue.
     """
     delimiter, delimiters = frame.delimiter, {code: width - 1 for code, width in frame.widths.items()}
     record, end, number = Form.RECORD, start.offset, start.line
-    whole: Row | None = None  # held back: a record that has its columns, as nearly all have
-    parts: list[_Line] = []  # held back: any other row, with the lines that seem to belong to it
+    whole: Row | None = None  # buffered: a record with the right number of columns (the usual case)
+    parts: list[_Line] = []  # buffered: any other row, with its likely continuation lines
     for lines, more in read_blocks(file):
         end += more
         for raw in lines:
@@ -136,7 +135,7 @@ def read_rows(file: Readable, frame: Frame, start: Position = START) -> Iterator
 
 
 def _goes_on(frame: Frame, parts: Sequence[_Line], line: _Line) -> bool:
-    """Whether a line seems to belong to the row before it."""
+    """Whether a line appears to continue the previous row."""
     head = parts[0]
     if line.text is None or line.code in frame.starts or not frame.starts_record(head.code):
         return False
@@ -149,7 +148,7 @@ def _goes_on(frame: Frame, parts: Sequence[_Line], line: _Line) -> bool:
 
 
 def _rows(frame: Frame, parts: Sequence[_Line]) -> Iterator[Row]:
-    """One row if the lines held back belong together, else as many as they seem to be."""
+    """Yield the buffered lines as one row if they belong together, otherwise as separate rows."""
     if not parts:
         return
     width = frame.widths.get(parts[0].code)

@@ -1,4 +1,4 @@
-"""The header line of a file: who sent what, and which span of time it covers."""
+"""Parses a file's header line: its sender, its name and the period it covers."""
 
 import re
 from collections.abc import Mapping
@@ -17,8 +17,8 @@ _TIMES = ("created", "previous_run", "current_run", "as_at")
 class Header:
     """The header line. Times are naive and local; ``previous_run`` is None in a full file.
 
-    A request's short header has one time, which stands in ``created`` and ``current_run``; its VPD is the name's and
-    its ``interface_version`` is empty.
+    A request's short header has one time, stored in both ``created`` and ``current_run``. Its VPD comes from the file
+    name and its ``interface_version`` is empty.
     """
 
     file_name: str
@@ -32,9 +32,9 @@ class Header:
 def read_header(
     profile: Profile, name: FileName, kind: Kind, body: bytes, line: int, faults: FaultList
 ) -> Header | None:
-    """The header, with every fault in it added to ``faults`` (F002, F003, F004, F009); None if it is not readable.
+    """Parse the header and add its errors to ``faults`` (F002, F003, F004, F009); None if it is unreadable.
 
-    A full file that is named like the request it answers may name itself either way in its header.
+    A full file that is named after its request may use either name in its header.
     """
     layout = profile.records[kind.header]
     parts = body.decode(profile.encoding, "replace").split(profile.delimiter)

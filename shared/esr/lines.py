@@ -1,7 +1,7 @@
-"""Lines of a file as bytes, in bounded memory whatever the file holds.
+"""Reads a file's lines as bytes, in bounded memory for any content.
 
-A line ends at a line feed; one carriage return before it, or before the end of the file, belongs to the ending. A
-carriage return anywhere else is data (and a fault of its record), so that one stray byte never shifts the lines.
+A line ends at a line feed. One carriage return before it, or before the end of the file, is part of the line ending. A
+carriage return anywhere else is data (and an error in its record), so a stray byte never shifts the lines.
 """
 
 import hashlib
@@ -13,14 +13,14 @@ from typing import BinaryIO, Protocol, Self
 
 #: Far above the longest record a profile declares (about 10 KB); longer lines are damage, not data.
 MAX_LINE_BYTES = 64 * 1024
-#: A line of nothing but these is blank and is passed over.
+# : A line of only these characters is blank and is skipped.
 BLANKS = " \t\n\r\v\f"
 #: One read from disk: large enough to keep system calls few, small enough to keep its lines in the processor's cache.
 READ_BYTES = 128 * 1024
 
 
 class Readable(Protocol):
-    """What lines are read from: an open file, or ``Content``."""
+    """A source of bytes: an open file or ``Content``."""
 
     def read(self, size: int, /) -> bytes:
         """At most ``size`` bytes; none at the end."""
@@ -28,9 +28,9 @@ class Readable(Protocol):
 
 
 def read_lines(file: Readable, offset: int = 0) -> Iterator[tuple[bytes | None, int]]:
-    """Each line without its ending and the byte offset just after it; None for a line that is too long.
+    """Yield each line without its ending (None if too long) and the byte offset just after it.
 
-    ``offset`` is where ``file`` stands.
+    ``offset`` is the current position of ``file``.
     """
     for lines, more in read_blocks(file):
         offset += more
@@ -40,10 +40,10 @@ def read_lines(file: Readable, offset: int = 0) -> Iterator[tuple[bytes | None, 
 
 
 def read_blocks(file: Readable) -> Iterator[tuple[list[bytes], int]]:
-    """Many lines at a time, without their line feeds, and how many bytes longer the first of them was than it is here.
+    """Yield batches of lines without line feeds, with the number of bytes dropped from each batch's first line.
 
-    Of a line too long, ``MAX_LINE_BYTES`` are given; so one that has as many is too long. The last line of a file may
-    have no line feed; then it comes alone, and is "longer" by minus one.
+    An overlong line is truncated to ``MAX_LINE_BYTES``, so a line of that length is too long. A last line without a
+    line feed comes in its own batch, with the dropped count reduced by one.
     """
     rest, dropped = b"", 0
     while block := file.read(READ_BYTES):
@@ -60,10 +60,10 @@ def read_blocks(file: Readable) -> Iterator[tuple[list[bytes], int]]:
 
 
 class Content:
-    """A file, or its bytes, opened for one pass, with the SHA-256 and size of all that has been read.
+    """A file or bytes opened for one pass, tracking the SHA-256 and size of the data read.
 
-    After the last line both speak of the whole file. ``on_read`` hears the size after every block. Raises OSError
-    like ``open``.
+    After the last line, both cover the whole file. ``on_read`` is called with the size after every block. Raises
+    OSError like ``open``.
     """
 
     def __init__(self, content: Path | bytes, on_read: Callable[[int], None] | None = None) -> None:

@@ -1,4 +1,4 @@
-"""What a record says that has its form and cannot be right all the same: it is loaded, and told of with its place."""
+"""Plausibility checks for well-formed values. The record is loaded, with a warning that gives the location."""
 
 from collections.abc import Iterator, MutableSequence, Sequence
 
@@ -10,7 +10,7 @@ EARLIEST_BIRTH = "1900"
 
 
 class Doubts:
-    """Looks at one record layout. ``columns``: those that are looked at, each with its place among the values."""
+    """Plausibility checks for one record layout. ``columns`` pairs each column with its index in the values."""
 
     def __init__(self, columns: Sequence[tuple[int, Column]]) -> None:
         places = {column.name: place for place, column in columns}
@@ -20,10 +20,10 @@ class Doubts:
         optional = {column.name for _, column in columns if not column.required}
         self._first_name = places["first_name"] if "first_name" in optional else None
         self.any = bool(self._mail) or self._birth is not None or self._first_name is not None
-        """Whether there is anything to look at."""
+        """Whether the layout has any column to check."""
 
     def about(self, values: Sequence[str]) -> bool:
-        """Tell whether anything is odd; dates are in ISO form."""
+        """Return whether any value is implausible. Dates are in ISO format."""
         for place, _ in self._mail:
             if values[place] and "@" not in values[place]:
                 return True
@@ -32,7 +32,7 @@ class Doubts:
         return self._birth is not None and bool(values[self._birth]) and self._born_oddly(values, values[self._birth])
 
     def explain(self, values: MutableSequence[str], line: int) -> Iterator[Fault]:
-        """Yield what is odd, and leave out addresses that are none."""
+        """Yield a warning for each implausible value, and clear invalid e-mail addresses."""
         for place, name in self._mail:
             if values[place] and not is_address(values[place]):
                 values[place] = ""

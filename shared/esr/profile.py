@@ -1,6 +1,6 @@
-"""A profile: everything that is particular to one specification of ESR files, read from YAML.
+"""Profiles: the details of one ESR file specification, loaded from YAML.
 
-A trust's real specification is another YAML file, never other code. The profiles that come with the product are this
+A trust's real specification needs only another YAML file, never different code. The built-in profiles are this
 project's reconstruction from public material, not the official interface specification.
 """
 
@@ -33,10 +33,10 @@ _SETTINGS = (
 
 @dataclass(frozen=True, slots=True)
 class Profile:
-    """One specification, ready for use. Made by ``load_profile``; safe to share.
+    """One parsed specification, created by ``load_profile``. Safe to share.
 
-    ``standing`` and ``borrowed_from`` say where it comes from, for people. ``routing`` holds the records that are sent
-    on, by record type; a record that nothing uses has a layout and no routing.
+    ``standing`` and ``borrowed_from`` describe its provenance. ``routing`` maps each forwarded record type to its
+    routing key; an unused record type has a layout but no routing.
     """
 
     name: str
@@ -74,19 +74,19 @@ class Profile:
         return self.control.interface_versions
 
     def parse_file_name(self, name: str) -> FileName:
-        """Take a file's name apart. Raises FileRefusedError (F001) if it does not follow the profile."""
+        """Parse a file name. Raises FileRefusedError (F001) if it does not follow the profile."""
         return self.names.parse(name)
 
     def file_name(self, vpd: str, kind: str, day: date, seq: int) -> str:
-        """Spell a file's name. Raises ValueError if the profile has none for these parts."""
+        """Format a file name. Raises ValueError if the profile has none for these parts."""
         return self.names.spell(vpd, kind, day, seq)
 
 
 def load_profile(name_or_path: str | Path) -> Profile:
     """Load a profile by its built-in name (``esr-cstf``) or from a YAML file.
 
-    Text with a slash or ending in ``.yaml`` or ``.yml`` is a path. Raises ConfigurationError with a sentence that
-    names the mistake and its place.
+    A string with a slash or ending in ``.yaml`` or ``.yml`` is a path. Raises ConfigurationError naming the mistake and
+    its location.
     """
     place = f"Profile {name_or_path}"
     if isinstance(name_or_path, str) and "/" not in name_or_path and not name_or_path.endswith((".yaml", ".yml")):

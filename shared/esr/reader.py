@@ -1,7 +1,7 @@
-"""Reads the records of a file one by one, as services understand them. The public face of reading.
+"""Streams the records of a file in the form that the services use.
 
-Fields hold only what is kept and not empty; dates are ISO text; the record type and columns marked I or U are left
-out. See ``shared.esr.structure`` for the check that must come first.
+Fields contain only retained, non-empty values, with dates as ISO text. The record type and columns marked I or U are
+omitted. See ``shared.esr.structure`` for the check that must come first.
 """
 
 from collections.abc import Iterator, Mapping
@@ -34,12 +34,11 @@ __all__ = [
 class Record(msgspec.Struct, gc=False):
     """One data record.
 
-    ``line`` counts from 1 in the file, ``position`` from 1 among the data records (confirmations speak of it).
-    ``end_line`` is above ``line`` only where line breaks stand in values. ``routing`` is empty for a record that
-    nothing uses. ``ignored``: accounted for, but not read, because its type is passed over by the profile (no faults)
-    or is not known in this kind of file (R105); then ``fields`` and ``routing`` are empty. A record with other than
-    warning faults is not to be loaded; it carries its fields all the same, raw where faulty, so that a person can mend
-    it.
+    ``line`` is 1-based in the file, ``position`` 1-based among the data records (confirmations refer to it).
+    ``end_line`` exceeds ``line`` only if values contain line breaks. ``routing`` is empty for an unused record.
+    ``ignored`` means counted but not parsed, because the profile skips the type (no errors) or it is unknown in this
+    kind of file (R105); ``fields`` and ``routing`` are then empty. A record with errors other than warnings must not be
+    loaded. It still carries its fields, raw where invalid, so that an operator can correct it.
     """
 
     line: int
@@ -54,7 +53,7 @@ class Record(msgspec.Struct, gc=False):
 
     @property
     def after(self) -> Position:
-        """Where to start to get the next record."""
+        """The position of the next record."""
         return Position(self.end_offset, self.end_line, self.position)
 
     @property
@@ -71,12 +70,12 @@ def read_records(
     name: str | None = None,
     leave_out_broken: bool = False,
 ) -> Iterator[Record]:
-    """The data records of a file after ``start``; header, trailer and blank lines are not among them.
+    """Yield the data records after ``start``, without header, trailer and blank lines.
 
-    ``check_structure`` should have found no fault. If the file is broken all the same, FileRefusedError is raised at
-    the line where it shows (F001, F010, F012); ``leave_out_broken`` passes such lines over instead, for a check that
-    has told of them. ``content``: a file, or the bytes of one. ``name``: the name it was delivered under, if not the
-    path's. OSError goes through.
+    The file should have passed ``check_structure``. If it is broken anyway, FileRefusedError is raised at the broken
+    line (F001, F010, F012); ``leave_out_broken`` skips such lines instead, for callers that have already reported them.
+    ``content`` is a path or bytes. ``name`` is the delivered file name, if different from the path's. OSError
+    propagates.
     """
     code_in_name = profile.parse_file_name(name or (content.name if isinstance(content, Path) else "")).kind
     kind = kind_of(profile, code_in_name, content)
@@ -104,7 +103,7 @@ def read_records(
 
 
 def _ignored(profile: Profile, kind: Kind, row: Row, position: int) -> Record:
-    """A record of a type that is passed over in silence, or with the warning R105."""
+    """Build a record for a type that is skipped, silently or with the warning R105."""
     _, code, _, line, end_line, end = row
     text = code.decode("ascii")
     faults: tuple[Fault, ...] = ()
@@ -123,10 +122,11 @@ def _refusal(frame: Frame, row: Row) -> FileRefusedError:
 
 
 def check_fields(profile: Profile, code: str, fields: Mapping[str, str]) -> tuple[Fault, ...]:
-    """What is wrong with an already decoded record, for one that a person has edited. Line numbers are 0.
+    """Validate a decoded record, such as one that an operator has edited. Line numbers are 0.
 
-    ``fields`` is in the form the reader gives: ISO dates, no empty fields needed. A value no file could carry (with
-    the delimiter, a line end or characters outside the encoding) is a fault too. An unknown ``code`` is R110.
+    ``fields`` is in the reader's form: ISO dates, and empty fields may be omitted. A value that cannot be written to a
+    file (it contains the delimiter, a line end or characters outside the encoding) is an error too. An unknown ``code``
+    is R110.
     """
     if not any(code in kind.records for kind in profile.kinds.values()):
         return (Fault(RecordCode.R110, 0, None, "The record type has no layout in this profile"),)

@@ -1,7 +1,7 @@
-"""One expression for a whole sound row: the quick way to see that nothing is wrong with a record.
+"""Builds one regular expression for a whole valid row: the fast path of record validation.
 
-Most records of a real file are sound. One match in C both proves that and takes the kept values out. A row that does
-not match is not yet faulty (a name may begin with a blank); it is gone through column by column (see ``rows``).
+Most records are valid, and one match in C both verifies that and extracts the retained values. A row that does not
+match may still be valid (a name may begin with a space); it is checked column by column (see ``rows``).
 """
 
 import re
@@ -23,7 +23,7 @@ def row_pattern(layout: RecordLayout, delimiter: str) -> re.Pattern[str]:
 
 
 def form_pattern(column: Column) -> re.Pattern[str] | None:
-    """What a filled value of a column must look like, where that is more than a length; None where it is not."""
+    """Return the pattern for a column's non-empty values, or None if only the length is restricted."""
     if column.type == "N":
         return number_pattern(column.length, column.scale)
     if column.type == "L":
@@ -35,11 +35,11 @@ def form_pattern(column: Column) -> re.Pattern[str] | None:
 
 def _kept_cell(column: Column, delimiter: str) -> str:
     letter = f"[^{re.escape(delimiter)}{FORBIDDEN}]"
-    # A required value may begin with a blank but not be blank; one that begins so is looked at more closely.
+    # A required value may start with whitespace but not be blank; such values take the slow path.
     ahead, least = (r"(?!\s)", 1) if column.required else ("", 0)
     if column.list is None and column.type == "X":
         return f"{ahead}{letter}{{{least},{column.length}}}+"
-    if column.type in ("D", "T", "DT"):  # a table of dates has the last word
+    if column.type in ("D", "T", "DT"):  # the date table does the real validation
         return f"{ahead}{letter}{{{least},}}+"
     filled = _filled(column, letter)
     return f"{ahead}(?:{filled})" if column.required else f"(?:{filled})?"

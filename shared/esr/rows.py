@@ -1,7 +1,7 @@
-"""One record layout made ready for speed: from a row to fields and faults, and back to a line.
+"""A compiled record layout: converts a row to fields and errors, and fields back to a line.
 
-The common case (nothing wrong) is one match of an expression made from the columns. Only a row that does not match is
-gone through column by column to say what is wrong.
+A valid row needs one regular expression match. Only a row that does not match is checked column by column to report its
+errors.
 """
 
 import re
@@ -45,11 +45,11 @@ class RowFormat:
         self._patterns = {index: pattern for index, column in kept if (pattern := form_pattern(column)) is not None}
 
     def read(self, row: str, line: int) -> tuple[dict[str, str], tuple[Fault, ...]]:
-        """The kept, non-empty fields of a row and what is wrong with them.
+        """Return a row's retained, non-empty fields and its validation errors.
 
-        A faulty column keeps its raw text, so that a person can mend it. A line break inside the row is a fault of
-        the column it stands in, kept or not. A row with a wrong number of columns has one fault, R111, and of its
-        fields only those that cannot be anything else, see ``_aligned``.
+        An invalid column keeps its raw text so that an operator can correct it. A line break inside the row is an error
+        in its column, retained or not. A row with the wrong number of columns has one error, R111, and only the fields
+        that are safe to show; see ``_recover_fields``.
         """
         match = self._match(row)
         if match is None and self._signs:
@@ -89,10 +89,10 @@ class RowFormat:
         return dict(compress(zip(self._names, values, strict=True), values))
 
     def _aligned(self, parts: Sequence[str]) -> dict[str, str]:
-        """What of a row with a wrong number of columns may be shown to a person who is to mend it.
+        """Return the fields of a row with the wrong number of columns that are safe to show an operator.
 
-        Nobody knows where a column is missing or too many, so a value may belong to any of the columns around it. It is
-        kept only where all of these are kept: what must not leave the parser may not leave it under another name.
+        The missing or extra column could be anywhere, so a value may belong to any neighbouring column. It is retained
+        only if all of those are: discarded data must not leave the parser under another name.
         """
         surplus = len(parts) - self.width
         columns = self.layout.columns
@@ -107,7 +107,7 @@ class RowFormat:
         return self._filled(self._kept_values(values))
 
     def check(self, fields: Mapping[str, str]) -> tuple[Fault, ...]:
-        """What is wrong with fields in ISO form, as if they had come from a file. Line numbers are 0."""
+        """Validate fields in ISO form as if they had come from a file. Line numbers are 0."""
         return () if self._is_sound(fields) else self._check_closely(fields)
 
     def _is_sound(self, fields: Mapping[str, str]) -> bool:
@@ -137,9 +137,9 @@ class RowFormat:
         return (*undeclared, *unwritable, *self._explain(parts, bad_dates, 0))
 
     def line(self, fields: Mapping[str, str]) -> str:
-        """The row without a line ending. ``fields`` must have passed ``check`` without errors.
+        """Format a row without its line ending. ``fields`` must have passed ``check`` without errors.
 
-        Otherwise it may not be a row, and what is no date stands in it as a character that no row may hold.
+        Otherwise the result may be malformed, and an invalid date appears as a forbidden character.
         """
         parts = [""] * self.width
         parts[0] = self.layout.code
@@ -151,7 +151,7 @@ class RowFormat:
         return self._delimiter.join(parts)
 
     def _explain(self, parts: list[str], bad_dates: Iterable[int], line: int) -> tuple[Fault, ...]:
-        """Every fault, in the order of the columns; replaces characters that cannot be stored."""
+        """Return all errors in column order, replacing characters that cannot be stored."""
         faults: list[Fault] = []
         bad = frozenset(bad_dates)
         for index, column in enumerate(self.layout.columns):
@@ -188,7 +188,7 @@ class RowFormat:
         try:
             value.encode(self._encoding)
         except UnicodeEncodeError:
-            return REPLACEMENT in value  # reported once, as forbidden, by _explain
+            return REPLACEMENT in value  # reported once, as forbidden, by _collect_errors
         return True
 
     def _undeclared(self, name: str) -> Fault:
@@ -204,7 +204,7 @@ def _fault(code: RecordCode, line: int, column: Column, text: str) -> Fault:
 
 
 def _values_at(indexes: Sequence[int]) -> Callable[[list[str]], Sequence[str]]:
-    """A fast way to take several items; ``itemgetter`` itself answers one index with a bare item."""
+    """Return a fast getter that always gives a sequence; ``itemgetter`` gives a bare item for one index."""
     if not indexes:
         return lambda parts: ()
     if len(indexes) == 1:

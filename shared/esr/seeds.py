@@ -1,7 +1,7 @@
-"""Tells a full file from the request it answers, where both may have the same name.
+"""Distinguishes a full file from the request for it, where both may have the same name.
 
-Public readers of GO files disagree: one calls a file named like the request (``GDR``) the seed, others find full files
-named ``GOF``. A request is a single line, so one look at the beginning of the file decides.
+Public readers of GO files disagree: one treats a file named like the request (``GDR``) as the seed, others expect full
+files named ``GOF``. A request is a single line, so the start of the file decides.
 """
 
 from pathlib import Path
@@ -12,9 +12,9 @@ from shared.esr.specification.layout import Kind
 
 
 def kind_of(profile: Profile, code: str, content: Path | bytes) -> Kind:
-    """The kind a file really is, whose name says ``code``. Raises OSError like ``open``.
+    """Return the actual kind of a file whose name contains ``code``. Raises OSError like ``open``.
 
-    It is the request's ``seed`` if a second line follows the first, or if the first is a full file's header.
+    It is the request's ``seed`` if there is a second line, or if the first is a full file's header.
     """
     kind = profile.kinds[code]
     if kind.seed is None:

@@ -1,4 +1,4 @@
-"""The structure of a file: name, header, columns, trailer. Says whether its records may be read at all."""
+"""Checks a file's structure (name, header, columns, trailer) before its records are read."""
 
 import re
 from collections.abc import Callable, Mapping
@@ -20,12 +20,12 @@ _COUNT = re.compile(r"[0-9]{1,9}")
 
 @dataclass(frozen=True, slots=True)
 class Structure:
-    """What one pass over a file found. ``faults`` is empty for a file whose records may be read.
+    """The result of a structure check. ``faults`` is empty if the records may be read.
 
-    ``name`` is None if the name does not follow the profile; then nothing but ``sha256`` and ``size`` is known.
-    ``kind`` is the kind the file really is: where a full file may be named like the request it answers, the name alone
-    does not tell. ``records_by_type`` counts every record between header and trailer, by its type. ``faults`` lists the
-    first ones, ``fault_counts`` counts all by code.
+    ``name`` is None if the name does not follow the profile; only ``sha256`` and ``size`` are then known. ``kind`` is
+    the actual kind, which can differ from the name when a full file is named after its request. ``records_by_type``
+    counts the records between header and trailer. ``faults`` lists the first errors; ``fault_counts`` counts all of
+    them by code.
     """
 
     name: FileName | None
@@ -52,10 +52,9 @@ def check_structure(
 ) -> Structure:
     """Stream the whole file once, in bounded memory, and check its structure.
 
-    ``content`` is a file, or the bytes of one. ``name``: the name it was delivered under, if not the path's. ``vpd``:
-    the VPD it must be for. ``flow``: the direction it must travel in. ``on_fault`` hears of every fault, also those
-    beyond ``max_faults``; ``on_read`` how many bytes have been read. Bad content is never an exception; OSError goes
-    through.
+    ``content`` is a path or bytes. ``name`` is the delivered file name, if different from the path's. ``vpd`` and
+    ``flow`` are the required VPD and direction. ``on_fault`` is called for every error, even beyond ``max_faults``;
+    ``on_read`` with the number of bytes read. Invalid content never raises; OSError propagates.
     """
     faults = FaultList(max_faults, on_fault)
     file_name = _parse_name(profile, name or (content.name if isinstance(content, Path) else ""), faults)
@@ -106,7 +105,7 @@ _DIRECTIONS = {"esr_to_lms": "from ESR to the LMS", "lms_to_esr": "from the LMS 
 
 
 class _Scan:
-    """Walks through the rows of one file: a header, records, perhaps a trailer, nothing after it."""
+    """Scans one file's rows, expecting a header, records and an optional final trailer."""
 
     def __init__(self, profile: Profile, name: FileName, kind: Kind, faults: FaultList) -> None:
         self._profile = profile
@@ -140,7 +139,7 @@ class _Scan:
         self._finish()
 
     def _take(self, row: Row) -> None:
-        """Every row that is not an ordinary record between header and trailer."""
+        """Handle any row that is not an ordinary record between header and trailer."""
         form, _, body, line, _, _ = row
         first, self._started = not self._started, True
         if form is Form.HEADER:
@@ -206,6 +205,6 @@ class _Scan:
 
 
 def miscounted(frame: Frame, code: bytes, body: bytes, line: int) -> str:
-    """The sentence of F010 for a record with a wrong number of columns."""
+    """Return the F010 message for a record with the wrong number of columns."""
     columns = body.count(frame.delimiter) + 1
     return f"Line {line}: {code.decode('ascii')} has {columns} columns, {frame.widths[code]} expected"

@@ -16,12 +16,12 @@ _PROGRESS_EVERY = 10_000
 
 @dataclass(frozen=True, slots=True)
 class Validation:
-    """What a file's check found.
+    """The result of validating a file.
 
-    ``status``: "valid" (every record may be loaded; there may be warnings), "faults" (some records may not), or
-    "refused" (the file as a whole cannot be taken). ``fault_counts`` counts by code everything that ``on_fault`` was
-    told. ``faulty_records`` counts records that are not as the profile says, ``ignored`` the others that are passed
-    over: their type is not known, is passed over by the profile, or is used by nothing.
+    ``status`` is "valid" (every record may be loaded, possibly with warnings), "faults" (some records may not) or
+    "refused" (the whole file is rejected). ``fault_counts`` counts by code everything passed to ``on_fault``.
+    ``faulty_records`` counts invalid records. ``ignored`` counts the other skipped records: their type is unknown,
+    skipped by the profile or unused.
     """
 
     status: Literal["valid", "faults", "refused"]
@@ -40,11 +40,11 @@ def validate_file(
     vpd: str | None = None,
     progress: Callable[[int, int], None] | None = None,
 ) -> Validation:
-    """Check the structure, then every record that can be read, also where the file as a whole must be refused.
+    """Check the structure, then every readable record, even if the whole file must be rejected.
 
-    ``on_fault`` hears of every fault, those of the structure first, warnings among them; without it they are only
-    counted. ``progress`` hears now and
-    then how many bytes are done, of how many. Bad content is never an exception; OSError goes through.
+    ``on_fault`` is called for every error and warning, structural ones first; without it they are only counted.
+    ``progress`` is called periodically with the bytes done and the total. Invalid content never raises; OSError
+    propagates.
     """
     work = 2 * path.stat().st_size
 

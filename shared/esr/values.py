@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable, MutableMapping, Sequence
 from datetime import date, datetime, time
 
-# Bounds the memory of a table whatever a file holds; the days of ninety years have room, and a real file has no more.
+# Bounds a cache's memory for any input; it fits 90 years of dates, more than a real file has.
 _TABLE_LIMIT = 32_768
 _TOKEN = re.compile(r"YYYY|MM|DD|HH|SS")
 _ISO_ORDER = ("YYYY", "MM", "DD", "HH", "MI", "SS")
@@ -38,7 +38,7 @@ class TimeFormat:
         self.pattern = pattern
         self.has_time = "HH" in tokens
         self.cuts = (begins["HH"], begins["SS"]) if tokens[3:] == ["HH", "MI", "SS"] else None
-        """Where, with what stands before them, hour and minute begin, and where the second does, if in that order."""
+        """Offsets of the hour and the second, including their separators; None unless the order is HH, MM, SS."""
         self._expression = re.compile(expression + re.escape(pattern[last:]))
         self._template = template + _escape_braces(pattern[last:])
         self._iso_order = tuple(token for token in _ISO_ORDER if token in tokens)
@@ -90,10 +90,10 @@ def _escape_braces(literal: str) -> str:
 
 
 class IsoTable(dict[str, str | None]):
-    """Remembers what each date text means: its ISO form, ``""`` for as good as empty; None for not a date.
+    """Caches the ISO form of each date text: ``""`` for an empty equivalent, None for an invalid date.
 
-    Timestamps hardly repeat, but their days do, the minutes of a day and the seconds of a minute: of those the parts
-    are remembered. (Not the seconds of a day: so large a table does not stay in the processor's cache.)
+    Timestamps rarely repeat, so their days, minutes of the day and seconds of the minute are cached separately. (A
+    table of all seconds of the day would not fit in the CPU cache.)
     """
 
     __slots__ = ("_cuts", "_days", "_empties", "_formats", "_minutes", "_seconds", "_texts")
@@ -124,7 +124,7 @@ class IsoTable(dict[str, str | None]):
             if iso is not None:
                 self._keep(time_format, text, iso)
                 return iso
-        return None  # not remembered: nonsense has no bound
+        return None  # not cached: invalid values are unbounded
 
     def _keep(self, time_format: TimeFormat, text: str, iso: str) -> None:
         if not time_format.has_time:

@@ -1,4 +1,4 @@
-"""Writes files. What is written here, the reader reads back equal."""
+"""Writes ESR files that the reader reads back unchanged."""
 
 import io
 from collections.abc import Iterable, Mapping

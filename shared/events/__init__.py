@@ -1,10 +1,9 @@
-"""The domain events: their names, their contents, how they are written.
+"""The domain events: their names, payloads and encoding.
 
-A type name is the routing key on ``bridge.events`` (``people.EmployeeHired``). Contents are JSON. Changes are
-additive: a field may be added with a default; anything else is a new type with ``.v2`` in its name.
-
-Events carry what consumers need and no more, and they carry state: each has a ``revision`` that grows with every
-change of the thing it speaks of, so a consumer keeps the newest and needs no order.
+A type name is the routing key on ``bridge.events`` (``people.EmployeeHired``). Payloads are JSON. Changes are additive:
+a field may be added with a default; anything else is a new type with ``.v2`` in its name.
+Events carry only what consumers need, and they carry state. Each has a ``revision`` that increases with every change to
+its subject, so a consumer keeps the newest and does not depend on order.
 """
 
 from shared.events.catalogue import NAMES, TYPES, decode, encode

@@ -1,4 +1,4 @@
-"""Every event by its name on the broker, and how it is written."""
+"""The registry of event types by routing key, and their JSON encoding."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""Events of ``competency``: what learning means on the other side."""
+"""Events published by ``competency``: training records translated between ESR and the LMS."""
 
 from typing import Literal
 
@@ -6,10 +6,10 @@ from shared.events.terms import Event
 
 
 class AchievementEvent(Event, frozen=True, kw_only=True):
-    """Something ESR says a person has achieved.
+    """An achievement recorded in ESR.
 
-    ``key`` is ESR's competency element ID; where one achievement stands for several certifications, the second and
-    later ones have ``<element>|<certification>``.
+    ``key`` is ESR's competency element ID. If one achievement maps to several certifications, the second and later ones
+    use ``<element>|<certification>``.
     """
 
     person_id: str
@@ -23,7 +23,7 @@ class AchievementEvent(Event, frozen=True, kw_only=True):
 
 
 class CompetenceAchieved(AchievementEvent, frozen=True, kw_only=True):
-    """An achievement that stands for a certification in the LMS."""
+    """An achievement that maps to a certification in the LMS."""
 
     certification: str
     due_on: str = ""
@@ -31,21 +31,21 @@ class CompetenceAchieved(AchievementEvent, frozen=True, kw_only=True):
 
 
 class EvidenceRecorded(AchievementEvent, frozen=True, kw_only=True):
-    """An achievement that stands for no certification: it goes into the person's evidence bank."""
+    """An achievement that maps to no certification and goes into the person's evidence bank."""
 
 
 class CompetenceWithdrawn(Event, frozen=True, kw_only=True):
-    """ESR no longer holds an achievement it told us of."""
+    """ESR has removed an achievement that it reported earlier."""
 
     person_id: str
     key: str
     revision: int
     withdraw: bool = False
-    """Whether the LMS is to give it back; by the trust's own rule. Else it stays, and is reported."""
+    """Whether the trust's rule is to withdraw it from the LMS. Otherwise it stays and is reported."""
 
 
 class CompetenceMirrored(Event, frozen=True, kw_only=True):
-    """ESR holds by itself what the LMS holds too: the completion of that day need not be sent if it has not left."""
+    """ESR already has an LMS completion from another source, so it need not be sent if still pending."""
 
     person_id: str
     key: str
@@ -58,7 +58,7 @@ class CompetenceMirrored(Event, frozen=True, kw_only=True):
 
 
 class CertificationCompleted(Event, frozen=True, kw_only=True):
-    """A completion in the LMS that ESR has to be told of. ``key`` is the LMS's own reference."""
+    """An LMS completion that must be sent to ESR. ``key`` is the LMS's own reference."""
 
     person_id: str
     key: str
@@ -76,7 +76,7 @@ class CertificationCompleted(Event, frozen=True, kw_only=True):
 
 
 class CertificationWithdrawn(Event, frozen=True, kw_only=True):
-    """A completion that ESR was, or was to be, told of does not stand: the LMS took it back. ``key`` is its key."""
+    """The LMS withdrew a completion that was sent or due to be sent to ESR. ``key`` identifies it."""
 
     person_id: str
     key: str

@@ -1,11 +1,11 @@
-"""Events of ``confirmations``: what ESR answered."""
+"""Events published by ``confirmations``: ESR's responses to completions."""
 
 from shared.events.outbound import Change
 from shared.events.terms import Event
 
 
 class CompletionAnswer(Event, frozen=True, kw_only=True):
-    """ESR's answer to one item. The newest answer to an item counts: ``revision`` orders them."""
+    """ESR's confirmation of one item. The one with the highest ``revision`` applies."""
 
     reference: str
     person_id: str
@@ -19,11 +19,11 @@ class CompletionAnswer(Event, frozen=True, kw_only=True):
 
 
 class CompletionConfirmed(CompletionAnswer, frozen=True, kw_only=True):
-    """ESR loaded the item, or gave it back; ``esr_record_id`` is its competency element ID where it gave one."""
+    """ESR loaded or withdrew the item. ``esr_record_id`` is its competency element ID, if ESR gave one."""
 
     esr_record_id: str = ""
     competence_id: str = ""
-    """With the two days: what the item said, as it was sent."""
+    """This field and the two dates repeat the item as it was sent."""
     achieved_on: str = ""
     expires_on: str = ""
 
@@ -33,7 +33,7 @@ class CompletionRejected(CompletionAnswer, frozen=True, kw_only=True):
 
 
 class ConfirmationOverdue(Event, frozen=True, kw_only=True):
-    """ESR has not answered an item by the time agreed. It stays open: a late answer settles it all the same."""
+    """ESR has not confirmed an item by the agreed time. It stays open, and a late confirmation still closes it."""
 
     reference: str
     person_id: str
@@ -43,11 +43,11 @@ class ConfirmationOverdue(Event, frozen=True, kw_only=True):
     change: Change = "new"
     sent_at: str
     due_at: str
-    """ISO moment by which the answer was due."""
+    """ISO timestamp by which the confirmation was due."""
 
 
 class CompletionFileAnswered(Event, frozen=True, kw_only=True):
-    """ESR told of a completion file as a whole (``CFH``)."""
+    """ESR reported the status of a whole completion file (``CFH``)."""
 
     sent_file: str
     status: str
@@ -56,7 +56,7 @@ class CompletionFileAnswered(Event, frozen=True, kw_only=True):
 
 
 class ConfirmationUnmatched(Event, frozen=True, kw_only=True):
-    """An answer of ESR fits nothing that was sent, or contradicts an earlier one. ``cause`` names the file it is in."""
+    """An ESR confirmation matches nothing sent, or contradicts an earlier one. ``cause`` names its file."""
 
     line: int
     reason: str

@@ -1,4 +1,4 @@
-"""Events of ``ingest``: files, and what is odd about them."""
+"""Events published by ``ingest``: file progress and anomalies."""
 
 import msgspec
 
@@ -29,28 +29,28 @@ class FileSplit(FileEvent, frozen=True, kw_only=True):
 
 
 class Told(msgspec.Struct, frozen=True, gc=False):
-    """How many events that rest on a file a service has numbered in one of its shards.
+    """The number of events caused by a file that a service has sequenced in one shard.
 
-    An event says its number in its header ``told``, as ``shard.number``.
+    Each event carries its sequence number in the header ``told``, as ``shard.number``.
     """
 
     service: str
     shard: int
     count: int
     again: int = 0
-    """Up to this number all was told again under later ones: these need not be heard any more."""
+    """Events up to this number were republished under later numbers and need not be received."""
 
 
 class FileCompleted(FileEvent, frozen=True, kw_only=True):
-    """Every record of a file has a fate. Effects of the file may now leave the building."""
+    """Every record of a file has an outcome, so its effects may now be sent to external systems."""
 
     records: int
     mode: str = ""
-    """``full``, ``changes`` or ``confirm``, as the profile says of its kind; empty for files that are not ESR's."""
+    """``full``, ``changes`` or ``confirm``, from the profile; empty for files that are not from ESR."""
     shows: str = ""
-    """UK local time, ISO, up to which the file tells; empty where it does not say."""
+    """The end of the period that the file covers (ISO, UK local time); empty if unknown."""
     told: tuple[Told, ...] = ()
-    """How many events rest on the file. Whoever acts on whole files first hears them all."""
+    """Counts of the events caused by the file. A consumer that acts on whole files waits for all of them."""
     previous: int = 0
     """``file_no`` of the complete file before it in its stream, 0 for the first."""
 
@@ -60,7 +60,7 @@ class FileRepeated(FileEvent, frozen=True, kw_only=True):
 
 
 class FileConfirmed(FileEvent, frozen=True, kw_only=True):
-    """The sender is told what became of a file; ``status`` is what the confirmation says of it."""
+    """A file's outcome was confirmed to its sender. ``status`` is the status in the confirmation."""
 
     confirmation: str
 
@@ -86,14 +86,14 @@ class FeedSilent(FileEvent, frozen=True, kw_only=True):
 
 
 class PeopleAbsent(FileEvent, frozen=True, kw_only=True):
-    """A full file leaves out people whom earlier files brought. Nobody is deleted for it."""
+    """A full file omits people who were in earlier files. They are not deleted."""
 
     absent: int
     """People left out now who were not left out before."""
 
 
 class SnapshotRequested(FileEvent, frozen=True, kw_only=True):
-    """ESR is asked for a full file that shows the moment ``as_at`` (UK local time)."""
+    """A full file as at ``as_at`` (UK local time) was requested from ESR."""
 
     as_at: str
 
@@ -113,7 +113,7 @@ class ListedCertification(msgspec.Struct, frozen=True, gc=False):
 
 
 class CertificationsListed(Event, frozen=True, kw_only=True):
-    """Which certifications the LMS has: all that have an ID number. Told where the LMS can be asked for them."""
+    """All LMS certifications that have an ID number. Published only if the LMS can list them."""
 
     number: int
     """Counts up with each list that differs from the one before."""

@@ -1,4 +1,4 @@
-"""Events of ``outbound``: what was done in the LMS, and what left for ESR."""
+"""Events published by ``outbound``: changes made in the LMS and items sent to ESR."""
 
 from typing import Literal
 
@@ -49,7 +49,7 @@ class PersonLinked(Event, frozen=True, kw_only=True):
 
 
 class SuspensionsHeld(Event, frozen=True, kw_only=True):
-    """A round would suspend more accounts than the trust's guard allows; an operator has to release them."""
+    """A sync pass would suspend more accounts than the trust's limit allows; an operator must release them."""
 
     suspensions: int
     accounts: int
@@ -72,15 +72,17 @@ class DeliveryFailed(Event, frozen=True, kw_only=True):
 
 
 Change = Literal["new", "correction", "resend", "withdrawal"]
-"""What an item asks ESR to do: load it; load it in place of an earlier one; look again at one it may not have seen;
-give one back. The first three are ``TCA`` records, the last is a ``TCD``."""
+"""The action that an item requests from ESR: load, replace an earlier item, reprocess or withdraw.
+
+The first three are ``TCA`` records, the last is a ``TCD``.
+"""
 
 
 class CompletionSent(Event, frozen=True, kw_only=True):
-    """An item left for ESR: it stands where ESR collects. ``sent_file`` and ``position`` are its own for ever.
+    """An item was delivered to ESR's collection point. ``sent_file`` and ``position`` identify it permanently.
 
-    ``reference`` is what ESR echoes. A resend and a withdrawal carry the reference of what they repeat or take back;
-    anything else has one of its own, unique in the trust for ever.
+    ESR echoes ``reference``. A resend or withdrawal reuses the original item's reference; any other item has its own,
+    permanently unique within the trust.
     """
 
     reference: str
@@ -97,7 +99,7 @@ class CompletionSent(Event, frozen=True, kw_only=True):
     """The reference of what a correction replaces."""
     expires_on: str = ""
     sent_at: str = ""
-    """ISO moment at which the file was delivered."""
+    """ISO timestamp at which the file was delivered."""
 
 
 class CompletionWithheld(Event, frozen=True, kw_only=True):

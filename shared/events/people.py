@@ -1,4 +1,4 @@
-"""Events of ``people``: who somebody has become."""
+"""Events published by ``people``: changes to a person's status and details."""
 
 from typing import Literal
 
@@ -44,7 +44,7 @@ class NonStaffEnded(PersonEvent, frozen=True, kw_only=True):
 
 
 class DuplicatePersonSuspected(Event, frozen=True, kw_only=True):
-    """Two of ESR's records seem to be one human. An operator decides; until then both stand for themselves."""
+    """Two ESR records appear to be the same person. They stay separate until an operator decides."""
 
     person_id: str
     other_person_id: str

@@ -1,19 +1,19 @@
-"""What events speak of, and what every event has."""
+"""The base event and the value types that events share."""
 
 from typing import Final, Literal
 
 import msgspec
 
 PersonState = Literal["unknown", "out_of_scope", "applicant", "employee", "leaver", "non_staff"]
-"""``non_staff``: volunteers, students, bank and honorary staff whom a trust adds itself; ESR never hears of them."""
+"""``non_staff``: volunteers, students, bank and honorary staff added by a trust and never sent to ESR."""
 
 
 NON_STAFF_PREFIX: Final = "N-"
-"""How the person IDs of those begin whom a trust adds itself, so that they never meet one of ESR's."""
+"""Prefix for the IDs of people added by a trust, so that they never collide with ESR's."""
 
 
 class Cause(msgspec.Struct, frozen=True, gc=False):
-    """The newest file that the event rests on. Effects wait until that file is wholly accounted for."""
+    """The newest file that the event derives from. Effects wait until that file is complete."""
 
     stream: str
     file: str
@@ -21,7 +21,7 @@ class Cause(msgspec.Struct, frozen=True, gc=False):
 
 
 class Job(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
-    """An assignment that is in force: what an LMS's job assignment needs of it. Days are ISO."""
+    """An active assignment, with the fields that an LMS job assignment needs. Dates are ISO."""
 
     assignment_id: str
     assignment_number: str = ""
@@ -72,15 +72,15 @@ class Person(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     applying: bool = False
     """An employee who also holds an offer from the same trust."""
     same_as: str = ""
-    """Person ID of the record that stands for this human, where an operator said that two records are one human."""
+    """Person ID of the primary record, if an operator decided that two records are the same person."""
     kind: str = ""
-    """What a person who is no staff is: ``volunteer``, ``student``, ``bank``, ``honorary`` or ``other``."""
+    """The type of non-staff person: ``volunteer``, ``student``, ``bank``, ``honorary`` or ``other``."""
     jobs: tuple[Job, ...] = ()
-    """Assignments in force, the one that stands for the person first. None of an applicant's."""
+    """Active assignments, the person's main one first. Empty for applicants."""
 
 
 class Event(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """What every event says: whose trust, and caused by which file."""
+    """The fields of every event: the trust and the file that caused it."""
 
     vpd: str
     cause: Cause

@@ -1,1 +1,1 @@
-"""Speaking with learning management systems and reading the files they export."""
+"""LMS integrations and readers for the files that they export."""

@@ -22,5 +22,5 @@ _EMAIL = re.compile(rf"{_ATOM}(?:\.{_ATOM})*@{_LABEL}(?:\.{_LABEL})+")
 
 
 def is_email(text: str) -> bool:
-    """Whether Moodle takes an address: ASCII, a domain with a dot, at most 64 signs before the ``@``."""
+    """Whether Moodle accepts an address: ASCII, a domain with a dot, at most 64 characters before the ``@``."""
     return _EMAIL.fullmatch(text) is not None and len(text.partition("@")[0]) <= 64

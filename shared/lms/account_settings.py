@@ -33,7 +33,7 @@ Source = Literal[
     "manager",
     "kind",
 ]
-"""What of a person can be sent to a profile field. ``manager`` is the idnumber of the manager's account."""
+"""The person attributes that can fill a profile field. ``manager`` is the idnumber of the manager's account."""
 
 _DATES = frozenset({"birth_date", "hire_date", "termination_date"})
 

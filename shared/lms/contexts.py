@@ -1,4 +1,4 @@
-"""What the services give a product so that it can create a writer or a reader."""
+"""The dependencies that the services pass to an LMS product to create a writer or a reader."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

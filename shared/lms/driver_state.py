@@ -1,26 +1,26 @@
-"""What a driver has to know beyond its process, where the LMS answers nothing: JSON values by chapter and key."""
+"""Persistent state for drivers whose LMS cannot be queried: JSON values by namespace and key."""
 
 from collections.abc import Callable, Mapping
 from typing import Any, Final, Protocol, Self
 
 Entries = Mapping[str, Any]
-"""Values by ``<chapter>/<key>``."""
+"""Values by ``<namespace>/<key>``."""
 
 
 class Storage(Protocol):
-    """Where one driver of one trust keeps its notebook."""
+    """Persists the state of one driver for one trust."""
 
     async def load(self) -> Entries:
-        """Return everything."""
+        """Return all entries."""
         ...
 
     async def save(self, changed: Entries) -> None:
-        """Keep all of this or, on an error, nothing of it. None: there is no such entry any more."""
+        """Store these entries atomically. A value of None deletes the entry."""
         ...
 
 
 class Notebook:
-    """Entries in memory, of which ``keep`` writes down what has changed since. Without a storage, nothing is kept."""
+    """In-memory entries whose changes ``flush`` persists. Without a storage, nothing is persisted."""
 
     def __init__(self, storage: Storage | None = None, entries: Entries | None = None) -> None:
         self._storage = storage
@@ -32,14 +32,14 @@ class Notebook:
 
     @classmethod
     async def open(cls, storage: Storage, former: Callable[[], Entries]) -> Self:
-        """Return what was kept. Where that is nothing yet, ``former`` tells what an earlier release has kept."""
+        """Load the stored state. If there is none, migrate an earlier release's state from ``load_legacy``."""
         held = await storage.load()
         if not held and (held := former()):
             await storage.save(held)
         return cls(storage, held)
 
     def chapter(self, name: str) -> Mapping[str, Any]:
-        """Return the entries of a chapter by key."""
+        """Return the entries of a namespace by key."""
         return self._chapters.get(name, _EMPTY)
 
     def put(self, chapter: str, key: str, value: Any) -> None:  # noqa: ANN401 - JSON
@@ -48,12 +48,12 @@ class Notebook:
         self._changed[f"{chapter}/{key}"] = value
 
     def drop(self, chapter: str, key: str) -> None:
-        """Take an entry out, if it is there."""
+        """Delete an entry if it exists."""
         if self._chapters.get(chapter, {}).pop(key, None) is not None:
             self._changed[f"{chapter}/{key}"] = None
 
     async def keep(self) -> None:
-        """Write down what has changed. What could not be written goes along the next time."""
+        """Persist the changes. After a failure they are included in the next flush."""
         if self._changed and self._storage is not None:
             await self._storage.save(self._changed)
         self._changed = {}

@@ -1,11 +1,11 @@
-"""What is found when a site is looked at before it is worked with."""
+"""The result type of an LMS site's preflight checks."""
 
 from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """Something about the site that would lose or falsify data, found by a check. Stable code, a sentence to act on."""
+    """A site problem that would lose or corrupt data, with a stable code and an actionable message."""
 
     code: str
     sentence: str

@@ -44,7 +44,7 @@ class Capability(Flag):
 
 
 class Reads(Flag):
-    """What a reader brings from the LMS. One reader brings completions or statuses, not both."""
+    """The data that a reader fetches from the LMS. One reader fetches completions or statuses, not both."""
 
     COMPLETIONS = auto()
     STATUSES = auto()

@@ -1,7 +1,7 @@
-"""The inbound port: a reader asks an LMS what is new and gives it to a store that ``ingest`` implements.
+"""The inbound port: a reader polls an LMS for changes and passes them to a store that ``ingest`` implements.
 
-The store archives what it is given as files, which then take the same path as files that an LMS exports. A reader keeps
-no state between polls. It tracks its position either with a cursor or, for a report that has none, with the rows seen.
+The store archives the changes as files, which then take the same path as files that an LMS exports. A reader keeps no
+state between polls. It tracks its position with a cursor or, for a report that has none, with the rows seen.
 """
 
 from collections.abc import Mapping, Sequence

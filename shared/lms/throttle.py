@@ -1,4 +1,4 @@
-"""A limit on the calls to one site, over everything a process does there."""
+"""Rate-limits all of a process's calls to one site."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -13,9 +13,9 @@ BURST: Final = 0.1
 
 
 class Throttled(httpx2.AsyncBaseTransport):
-    """Lets through so many calls a minute, evenly but for a small burst; the others wait for their turn.
+    """Limits calls per minute, evenly spaced apart from a small burst. Excess calls wait.
 
-    ``clock`` counts seconds and ``sleep`` waits; both are given so that tests need no time.
+    ``clock`` (in seconds) and ``sleep`` can be injected so that tests need not wait.
     """
 
     def __init__(
@@ -27,7 +27,7 @@ class Throttled(httpx2.AsyncBaseTransport):
         sleep: Callable[[float], Awaitable[object]] = asyncio.sleep,
     ) -> None:
         self._inner = inner
-        # So that a burst and the even calls after it stay within the limit in whichever minute.
+        # Spaced so that a burst plus the following calls stay within the limit in any minute.
         self._step = WINDOW / max(1.0, calls_per_minute * (1 - BURST))
         self._ahead = (max(1.0, calls_per_minute * BURST) - 1) * self._step
         self._clock = clock
@@ -35,7 +35,7 @@ class Throttled(httpx2.AsyncBaseTransport):
         self._due = clock()
 
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
-        """Wait for a turn, then send."""
+        """Wait for the next slot, then send the request."""
         now = self._clock()
         due = max(self._due, now)
         self._due = due + self._step
@@ -45,13 +45,13 @@ class Throttled(httpx2.AsyncBaseTransport):
 
     @property
     def ahead(self) -> float:
-        """Seconds until the site has got over the calls made so far."""
+        """Seconds until the calls made so far no longer count against the limit."""
         return max(0.0, self._due - self._clock())
 
     def go_on(self, ahead: float | None) -> None:
-        """Count the calls that somebody else has made, who was so many seconds ahead; None: as far as they may be."""
+        """Take over the backlog of another limiter. None assumes the largest possible backlog."""
         self._due = max(self._due, self._clock() + (self._ahead + self._step if ahead is None else ahead))
 
     async def aclose(self) -> None:
-        """Close what is behind."""
+        """Close the wrapped transport."""
         await self._inner.aclose()

@@ -1,12 +1,11 @@
-"""The port every LMS driver implements.
+"""The port that every LMS driver implements.
 
-Each operation takes a batch, because every real channel does (HR Import takes a file, GraphQL an array, Moodle a
-list), and answers each member on its own: one refused member never stops the others. Repeating an operation is
-harmless: whoever creates looks first. A driver raises LmsUnavailableError when the LMS is away and nothing is known of
-the batch, LmsMisconfiguredError when it does not let us work at all; the reconciler then waits and tries again.
-
-A site may be reached over several channels (accounts by GraphQL, hierarchies by HR Import), so the port is made of
-parts, and each part of a site names its driver.
+Each operation takes a batch, as every real channel does (HR Import takes a file, GraphQL an array, Moodle a list), and
+returns a result per item: one rejected item never stops the others. Operations are idempotent: drivers look up before
+they create. A driver raises LmsUnavailableError if the LMS is unavailable and the batch's outcome is unknown, and
+LmsMisconfiguredError if it cannot work at all; the reconciler then waits and retries.
+A site may use several channels (accounts by GraphQL, hierarchies by HR Import), so the port has several parts, each
+routed to its own driver.
 """
 
 from collections.abc import Mapping, Sequence
@@ -29,10 +28,10 @@ class ProfileField:
 
 @dataclass(frozen=True, slots=True)
 class Account:
-    """An account as the LMS should hold it. ``idnumber`` is the key that survives hire: trust and person ID.
+    """The desired state of an LMS account. ``idnumber`` (trust and person ID) stays the same on hire.
 
-    ``account_type`` is the bridge's own word; what marks it in the LMS (if anything) is among ``fields``. ``auth`` is
-    empty for an account of other making: how its owner logs in is left as it is.
+    ``account_type`` is internal to the bridge; any marker for it in the LMS is among ``fields``. ``auth`` is empty for
+    an account that the bridge did not create, whose login method is left unchanged.
     """
 
     idnumber: str
@@ -46,13 +45,12 @@ class Account:
     auth: str = "manual"
     fields: tuple[ProfileField, ...] = ()
     lms_id: str = field(default="", compare=False)
-    """The LMS's own key of an account that was seen there, where it tells: by it an account is found whose idnumber
-    somebody has changed."""
+    """The LMS's own key for the account, if known. It finds an account whose idnumber has been changed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sought:
-    """What is known of a person for whom an account of other making may be there. Empty: not to be looked for."""
+    """Fields used to find a person's existing LMS account. Empty fields are not searched."""
 
     idnumber: str
     username: str = ""
@@ -77,7 +75,7 @@ class Candidate:
     suspended: bool = False
     fields: Mapping[str, str] = field(default_factory=dict)
     auth: str = ""
-    """How its owner logs in, where the LMS tells."""
+    """The account's authentication method, if the LMS reports it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,10 +109,10 @@ class HierarchyItem:
 
 @dataclass(frozen=True, slots=True)
 class Certification:
-    """A completion of a certification, made known by ESR. Dates are ISO days in the UK.
+    """A certification completion reported by ESR. Dates are ISO days in the UK.
 
-    ``due_on``: the last known expiry of a person whose certification has expired; empty for everybody else. Totara
-    forgets that date when it expires somebody, and counts a renewal from it.
+    ``due_on`` is the last known expiry if the certification has expired, otherwise empty. Totara discards that date on
+    expiry, but calculates a renewal from it.
     """
 
     idnumber: str
@@ -126,7 +124,7 @@ class Certification:
 
 @dataclass(frozen=True, slots=True)
 class Evidence:
-    """An achievement that stands for no certification."""
+    """An achievement that maps to no certification."""
 
     idnumber: str
     reference: str
@@ -137,29 +135,29 @@ class Evidence:
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What the LMS made of one member of a batch.
+    """The LMS's result for one item of a batch.
 
-    applied: done, and seen to be done. accepted: taken, its outcome comes later or never. rejected: refused with a
-    code, until something changes. unknown: it may have been done (a time-out, a lost race); it is looked up before it
-    is tried again, after ``Accounts.settling`` seconds.
+    applied: done and verified. accepted: received, with the outcome reported later or never. rejected: refused with a
+    code, until something changes. unknown: possibly done (a timeout, a lost race); it is looked up before a retry,
+    after ``Accounts.commit_delay_seconds``.
     """
 
     status: Literal["applied", "accepted", "rejected", "unknown"]
     code: str = ""
     there: bool = field(default=False, compare=False)
-    """Of an account that was refused: it is in the LMS all the same, though not as it should be."""
+    """Whether a rejected account nevertheless exists in the LMS, with other values."""
     lms_id: str = field(default="", compare=False)
-    """The LMS's own key of the account, where it tells."""
+    """The LMS's own key for the account, if known."""
 
     @property
     def taken(self) -> bool:
-        """Whether nothing more is to be done now."""
+        """Whether the item was applied or accepted."""
         return self.status in ("applied", "accepted")
 
 
 @dataclass(frozen=True, slots=True)
 class News:
-    """What became of something that was only accepted: applied, or rejected with a code. ``key`` as it was sent."""
+    """The final result of an accepted item: applied, or rejected with a code. ``key`` is as it was sent."""
 
     kind: Literal["account", "job", "hierarchy", "completion", "evidence"]
     key: str
@@ -167,26 +165,26 @@ class News:
 
 
 Finding = finding.Finding
-"""What a check finds."""
+"""A problem found by a preflight check."""
 
 
 class Channel(Protocol):
-    """What every part of a driver can do."""
+    """The operations common to every part of a driver."""
 
     async def check(self) -> list[Finding]:
-        """Look whether the site lets us work and would keep what we send; an empty list means yes.
+        """Check that the site is usable and would store what we send. Return the problems found.
 
-        Asked before the first operation, and again after an interruption. Nothing is sent while a finding stands.
+        Called before the first operation and after an interruption. Nothing is sent while there are findings.
         """
         ...
 
     async def close(self) -> None:
-        """Let go of connections."""
+        """Close connections."""
         ...
 
 
 class Accounts(Channel, Protocol):
-    """Accounts."""
+    """Account operations."""
 
     settling: float
     """Seconds after which an unknown outcome can be looked up: a call that timed out may still commit."""
@@ -204,7 +202,7 @@ class Accounts(Channel, Protocol):
         ...
 
     async def reactivate(self, idnumbers: Sequence[str]) -> list[Answer]:
-        """Open suspended accounts again."""
+        """Reactivate suspended accounts."""
         ...
 
     async def find_account(self, idnumber: str) -> Candidate | None:
@@ -212,20 +210,20 @@ class Accounts(Channel, Protocol):
         ...
 
     async def candidates(self, sought: Sequence[Sought]) -> list[list[Candidate]]:
-        """Return, for each person, accounts that share something with what is known of them; empty where none does."""
+        """Return, for each person, the accounts that match any of their search criteria."""
         ...
 
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> Answer:
-        """Give an account that exists an idnumber: ours, or the one it had before.
+        """Set an existing account's idnumber, to ours or back to its previous one.
 
-        ``instead_of``: our key that it is to lose, when it is given back. Without that a driver may refuse an account
-        that carries our key of another person.
+        ``instead_of`` is the key of ours to replace when a link is undone. Without it, a driver may reject an account
+        that has another person's key.
         """
         ...
 
 
 class Jobs(Channel, Protocol):
-    """Job assignments and the hierarchies they stand in. An LMS without them takes neither."""
+    """Operations on job assignments and their hierarchies. An LMS supports both or neither."""
 
     async def put_hierarchy(self, items: Sequence[HierarchyItem]) -> list[Answer]:
         """Create or change organisations and positions, parents first."""
@@ -236,12 +234,12 @@ class Jobs(Channel, Protocol):
         ...
 
     async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[Answer]:
-        """Take job assignments away; one that is not there is applied."""
+        """Remove job assignments. One that does not exist counts as applied."""
         ...
 
 
 class Learning(Channel, Protocol):
-    """What people have learnt."""
+    """Operations on training records."""
 
     async def record_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
         """Record certifications as completed."""
@@ -254,34 +252,34 @@ class Learning(Channel, Protocol):
 
 @runtime_checkable
 class TellsLater(Protocol):
-    """What a driver does besides that learns afterwards what became of what its LMS had only accepted."""
+    """A driver whose LMS accepts a batch now and reports each result later, as HR Import does."""
 
     async def news(self) -> list[News]:
-        """Return what has become known of what was only accepted: the same again until ``noted`` is called."""
+        """Return the new results of accepted items. They are returned again until ``acknowledge_results``."""
         ...
 
     async def noted(self) -> None:
-        """What ``news`` returned last is written down; a process that dies before this hears it again."""
+        """Confirm that the last results are stored. A process that dies before this receives them again."""
         ...
 
 
 @runtime_checkable
 class Misses(Protocol):
-    """What a driver of accounts may do besides: tell in a call or two which of all accounts are not there."""
+    """An accounts driver that can check in bulk which accounts are missing."""
 
     async def absent(self, idnumbers: Sequence[str]) -> list[str]:
-        """Return which of these idnumbers no account has; none where the site cannot tell."""
+        """Return the idnumbers that no account has; empty if the site cannot report that."""
         ...
 
 
 @runtime_checkable
 class Withdraws(Protocol):
-    """What a driver can besides where its LMS lets learning be taken back. What is not there is applied."""
+    """A driver whose LMS can withdraw training records. A record that does not exist counts as applied."""
 
     async def withdraw_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
-        """Take completions back; another completion of the certification stays, or stands again."""
+        """Withdraw completions. Another completion of the certification stays or becomes current again."""
         ...
 
     async def withdraw_evidence(self, evidence: Sequence[Evidence]) -> list[Answer]:
-        """Take evidence back, by its reference."""
+        """Withdraw evidence by its reference."""
         ...

@@ -1,1 +1,1 @@
-"""Messages, where they go, and the broker behind one protocol."""
+"""Messages, their routing, and the broker protocol with its implementations."""

@@ -1,4 +1,4 @@
-"""The port every service speaks to. Two implementations: RabbitMQ, and one in memory for the embedded mode.
+"""The broker port that every service uses, implemented for RabbitMQ and in memory (embedded mode).
 
 Both pass the same conformance suite (``tests/integration/messaging/test_conformance.py``).
 """
@@ -11,7 +11,7 @@ from shared.messaging.message import Message
 
 
 class Subscription(Protocol):
-    """A consumer of one queue. What it was given and has not acknowledged comes back when it closes."""
+    """A consumer of one queue. Unacknowledged messages are requeued when it closes."""
 
     async def next(self, limit: int, wait: float) -> Sequence[Message]:
         """Return the next batch: up to ``limit`` messages, at least one.
@@ -47,9 +47,9 @@ class Broker(Protocol):
     async def publish(self, messages: Sequence[Message]) -> None:
         """Publish and wait until every message is confirmed.
 
-        Raises BrokerUnavailableError or BrokerRefusedError (some or all may have been published: publish again),
-        UndeliverableError when the broker does not take a message as things are: UnroutableError when the topology has
-        a queue for it and the broker has not, MessageTooLargeError.
+        Raises BrokerUnavailableError or BrokerRefusedError (some or all may have been published: publish again). Raises
+        UndeliverableError if retrying cannot help: UnroutableError if the broker lacks a queue that the topology has,
+        or MessageTooLargeError.
         """
         ...
 
@@ -62,13 +62,13 @@ class Broker(Protocol):
         ...
 
     async def carry_over(self) -> bool:
-        """Bring what lies in queues of former releases to today's; tell whether nothing is left there."""
+        """Migrate messages from earlier releases' queues. Return whether none are left."""
         ...
 
     async def knows(self, mark: str) -> bool:
-        """Tell whether the broker remembers a mark that was left on it; one that was restored empty does not."""
+        """Return whether the broker still has a marker. A broker that was restored empty does not."""
         ...
 
     async def remember(self, mark: str) -> None:
-        """Leave a mark on the broker, for as long as it remembers anything."""
+        """Store a marker on the broker, which lasts as long as the broker's state."""
         ...

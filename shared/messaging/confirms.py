@@ -1,4 +1,4 @@
-"""Which published messages the broker has answered for. Bookkeeping only; nothing here waits or writes."""
+"""Tracks publisher confirms. Bookkeeping only: nothing here waits or writes."""
 
 import asyncio
 from collections import deque
@@ -8,17 +8,17 @@ from shared.messaging.message import Message
 
 
 class Window:
-    """Messages that were written together. ``done`` is set when the broker has answered for every one, or cannot."""
+    """Messages that were written together. ``done`` is set once all are confirmed, rejected or lost."""
 
     def __init__(self, messages: Sequence[Message], first: int, on_done: Callable[[], None]) -> None:
         self.done = asyncio.Event()
         self.first = first
         self.refused = False
-        """The broker would not take one of them: a queue is full."""
+        """The broker rejected one of them: a queue is full."""
         self.unroutable = False
         """One of them came back, because there is no queue for it."""
         self.lost = False
-        """The channel ended before the broker had answered for all."""
+        """The channel closed before all were confirmed."""
         self.size = len(messages)
         self._messages = messages
         self._on_done = on_done
@@ -30,7 +30,7 @@ class Window:
         return self.refused or self.unroutable or self.lost
 
     def answer(self, tag: int, *, multiple: bool, taken: bool) -> None:
-        """Note that the broker has, or has not, taken the message ``tag`` and with ``multiple`` all before it."""
+        """Record an ack or nack for the message ``tag`` and, with ``multiple``, all before it."""
         answered = {one for one in self._open if one <= tag} if multiple else self._open & {tag}
         self._open -= answered
         self.refused |= bool(answered) and not taken
@@ -38,13 +38,13 @@ class Window:
             self._finish()
 
     def lose(self) -> None:
-        """Give up on what has no answer."""
+        """Mark the unconfirmed messages as lost."""
         self.lost = bool(self._open)
         self._open.clear()
         self._finish()
 
     def holds(self, exchange: str, routing_key: str, message_id: str) -> bool:
-        """Tell whether this message is one of the window's."""
+        """Return whether the window contains this message."""
         return any(
             (one.message_id, one.routing_key, one.exchange) == (message_id, routing_key, exchange)
             for one in self._messages
@@ -57,21 +57,21 @@ class Window:
 
 
 class Confirms:
-    """The windows that are on their way over one channel, oldest first. Tags count its messages from 1."""
+    """The windows in flight on one channel, oldest first. Tags number its messages from 1."""
 
     def __init__(self) -> None:
         self._windows: deque[Window] = deque()
         self._next = 1
 
     def sent(self, messages: Sequence[Message], on_done: Callable[[], None]) -> Window:
-        """Note that these messages were written, in this order, after all before them."""
+        """Record that these messages were written, in this order, after all earlier ones."""
         window = Window(messages, self._next, on_done)
         self._next += len(messages)
         self._windows.append(window)
         return window
 
     def answer(self, tag: int, *, multiple: bool, taken: bool) -> None:
-        """Take in a confirm (``taken``) or a refusal. Tag 0 with ``multiple`` means all that was written."""
+        """Record an ack (``acked``) or a nack. Tag 0 with ``multiple`` covers everything written."""
         last = tag or self._next - 1
         for window in self._windows:
             if window.first > last:
@@ -81,12 +81,12 @@ class Confirms:
             self._windows.popleft()
 
     def returned(self, exchange: str, routing_key: str, message_id: str) -> None:
-        """Take in a message that the broker had no queue for; it confirms it all the same, later."""
+        """Record an unroutable message that the broker returned. The broker still confirms it afterwards."""
         for window in self._windows:
             if not window.unroutable and window.holds(exchange, routing_key, message_id):
                 window.unroutable = True
 
     def end(self) -> None:
-        """Give up on everything that has no answer yet: the channel is gone."""
+        """Fail all unconfirmed windows, because the channel has closed."""
         while self._windows:
             self._windows.popleft().lose()

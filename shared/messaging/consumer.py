@@ -1,4 +1,4 @@
-"""From a queue to a handler: batches, patience with what is down, isolation of what can never succeed."""
+"""Delivers batches from a queue to a handler, retrying transient failures and isolating poison messages."""
 
 import asyncio
 import time
@@ -21,8 +21,10 @@ BATCH_WAIT: Final = 0.01
 """Seconds to wait for more once a first message is there."""
 
 BUSY_WAIT: Final = 0.1
-"""The same while more than a batch came within the last second. A batch costs much whatever is in it, so few large ones
-leave more of the machine to everybody; one that fills up is not waited for."""
+"""The wait used when more than one batch arrived in the last second.
+
+Each batch has a high fixed cost, so fewer, larger ones use less of the machine. A full batch is handled at once.
+"""
 
 FIRST_DELAY: Final = 0.1
 LONGEST_DELAY: Final = 15.0
@@ -39,14 +41,14 @@ log = structlog.get_logger(__name__)
 
 @dataclass(slots=True)
 class Progress:
-    """Signs of life of one loop. Liveness means progress, not a connection."""
+    """Tracks the liveness of one loop. Liveness means progress, not a connection."""
 
     name: str
     waiting_for: str = ""
     """Code of what is down, empty while all is well."""
     busy_since: float | None = None
     oldest: int = 0
-    """When the oldest message in hand was first made, in seconds of the epoch; 0 when there is none."""
+    """Creation time of the oldest in-flight message, in epoch seconds; 0 when there is none."""
     handled: int = 0
     clock: Callable[[], float] = field(default=time.monotonic)
 
@@ -71,7 +73,7 @@ class Progress:
 
 
 def _nothing() -> None:
-    """Nobody wants to know."""
+    """Do nothing: the default ``after`` hook."""
 
 
 def _shortly() -> float:
@@ -79,23 +81,23 @@ def _shortly() -> float:
 
 
 async def _at_once() -> None:
-    """There is nothing to wait for."""
+    """Do nothing: the default ``before`` hook."""
 
 
 def _anybody(_: str) -> bool:
-    """Whoever sends has a right to."""
+    """Accept every trust: the default for ``knows``."""
     return True
 
 
 class _Flow:
-    """How much came lately."""
+    """Counts recently received messages."""
 
     def __init__(self) -> None:
         self._since = 0.0
         self._came = 0
 
     def add(self, count: int) -> None:
-        """Count what has just come."""
+        """Count newly received messages."""
         now = time.monotonic()
         if now - self._since > 1:
             self._since, self._came = now, 0
@@ -107,16 +109,14 @@ class _Flow:
 
 
 class Consumer:
-    """Consumes one queue for ever.
+    """Consumes one queue until cancelled.
 
-    ``handle`` gets a batch and must be idempotent. When it raises something transient the batch waits and is tried
-    again, for as long as it takes. Anything else: the batch is halved until the one message at fault is alone, and
-    ``give_up`` records that one; the others go on.
-
-    ``lanes`` are batches in hand at once, each with a subscription of its own: while one waits for the database or for
-    confirms, another is decided. To what is stored they are what replicas are.
-
-    ``wait`` says for how many seconds more is gathered once a first message is there; it is asked for each batch.
+    ``handle`` receives a batch and must be idempotent. After a transient error the batch is retried indefinitely with
+    backoff. After any other error it is bisected to isolate the failing message, which ``give_up`` dead-letters; the
+    others continue.
+    ``lanes`` is the number of batches in flight, each with its own subscription: while one waits for the database or
+    for confirms, another is processed. They access stored data just as replicas do.
+    ``wait`` is called for each batch and returns the seconds to wait for more messages after the first.
     """
 
     def __init__(
@@ -133,11 +133,11 @@ class Consumer:
         self.queue = queue
         self.lanes = tuple(Progress(queue) for _ in range(lanes))
         self.after: Callable[[], None] = _nothing
-        """Called after each batch that was brought to its end."""
+        """Called after each processed batch."""
         self.before: Callable[[], Awaitable[None]] = _at_once
         """Awaited before each batch is handled."""
         self.knows: Callable[[str], bool] = _anybody
-        """Whether a trust is known; what others send is given up: nobody can say by which settings to handle it."""
+        """Whether a trust is configured. Other trusts' messages are dead-lettered, as no settings apply to them."""
         self._broker = broker
         self._handle = handle
         self._give_up = give_up
@@ -147,7 +147,7 @@ class Consumer:
 
     @property
     def handled(self) -> int:
-        """Return how many messages were brought to their end."""
+        """Return the number of processed messages."""
         return sum(lane.handled for lane in self.lanes)
 
     async def run(self) -> None:
@@ -180,7 +180,7 @@ class Consumer:
             wait = max(self._wait(), BUSY_WAIT) if self._flow.exceeds(self._batch) else self._wait()
             batch = await subscription.next(self._batch, wait)
             self._flow.add(len(batch))
-            # What an operator sends again keeps the time at which it was first made.
+            # A replayed message keeps its original timestamp, so it is excluded.
             lane.oldest = min((message.timestamp for message in batch if not message.replay), default=0)
             await self.before()
             await self._settle_known(batch, lane)
@@ -190,7 +190,7 @@ class Consumer:
             self.after()
 
     async def _settle_known(self, batch: Sequence[Message], lane: Progress) -> None:
-        """Bring a batch to its end, and give up what is about trusts that nobody knows."""
+        """Process a batch, dead-lettering the messages of unknown trusts."""
         unknown = {vpd for vpd in {message.vpd for message in batch} if vpd and not self.knows(vpd)}
         if unknown:
             error = RecordError(MessageCode.R904, f"{MessageCode.R904.meaning} ({', '.join(sorted(unknown))})")
@@ -201,7 +201,7 @@ class Consumer:
             await self.settle(batch, lane)
 
     async def settle(self, batch: Sequence[Message], lane: Progress) -> None:
-        """Bring a batch to its end: handled, or its faulty members given up."""
+        """Process a batch until each message is handled or dead-lettered."""
         began = time.time_ns()
         error = await self._attempt(lane, lambda: self._handle(batch))
         if error is None:
@@ -222,7 +222,7 @@ class Consumer:
             raise failed
 
     async def _attempt(self, lane: Progress, work: Callable[[], Awaitable[None]]) -> Exception | None:
-        """Run until it succeeds or fails for good; return the lasting failure."""
+        """Retry until success or a permanent failure. Return that failure, or None."""
         delays = _Delays()
         while True:
             lane.begin()
@@ -242,7 +242,7 @@ class Consumer:
 
 
 class _Delays:
-    """Pauses that double, with jitter so that replicas do not return in step."""
+    """Retry delays that double, with jitter so that replicas do not retry together."""
 
     def __init__(self) -> None:
         self._retries = 0

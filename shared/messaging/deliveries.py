@@ -1,9 +1,9 @@
-"""Deliveries cut out of what a broker sends, before the client library decodes them.
+"""Extracts deliveries from the broker's byte stream before the client library decodes them.
 
-The library reads a frame in three steps and decodes every property of every message; for a service that does little
-else that was a quarter to a half of its work. Here a connection's bytes are cut a chunk at a time: the frames of
-deliveries go as they are to whoever consumes on their channel, all others reach the library byte for byte. The place
-for this is the library's own: a transport factory. See ``docs/adr/0012-whole-windows-in-one-write.md``.
+The library reads a frame in three steps and decodes every property of every message, which cost a simple service a
+quarter to a half of its CPU time. Here the stream is split a chunk at a time: delivery frames go directly to their
+channel's consumer, and all others reach the library unchanged. This uses the library's own extension point, a transport
+factory. See ``docs/adr/0012-whole-windows-in-one-write.md``.
 """
 
 import asyncio
@@ -47,7 +47,7 @@ class Delivery:
 
     @property
     def redelivered(self) -> bool:
-        """Whether somebody had it before and did not acknowledge it."""
+        """Whether it was delivered before and not acknowledged."""
         return bool(self.method[5 + self.method[4] + _LENGTH.size])
 
 
@@ -55,21 +55,21 @@ Take = Callable[[Delivery], None]
 
 
 class Deliveries(TransportFactory):
-    """Opens connections for the client library, of which some channels' deliveries go elsewhere."""
+    """Opens connections for the client library that divert some channels' deliveries."""
 
     def __init__(self) -> None:
         self.takers: dict[int, Take] = {}
-        """Who takes the deliveries of a channel, by its number."""
+        """The delivery handler of each channel, by channel number."""
         self._writer: asyncio.StreamWriter | None = None
 
     async def create(self, url: URL, **kwargs: object) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-        """Connect as the library would, and read between. Raises what the library raises."""
+        """Connect as the library would, and wrap the reader. Raises what the library raises."""
         usual = TLSTransportFactory() if url.scheme == "amqps" else TCPTransportFactory()
         reader, self._writer = await usual.create(url, **kwargs)
         return cast("asyncio.StreamReader", DeliveryReader(reader, self.takers)), self._writer
 
     def cut(self) -> None:
-        """Cut the connection, if one was made."""
+        """Abort the connection, if one was made."""
         if self._writer is not None:
             self._writer.transport.abort()
 
@@ -111,7 +111,7 @@ class DeliveryReader:
         return taken
 
     def _tell(self) -> None:
-        """Tell the library now and then that the broker lives: while there are deliveries, it sends no heartbeats."""
+        """Inject a periodic heartbeat for the library, because the broker sends none during deliveries."""
         now = monotonic()
         if not self._others and now - self._told > 1:
             self._others += HEARTBEAT
@@ -122,7 +122,7 @@ class DeliveryReader:
         while end - at >= _AROUND:
             kind, channel, size = _FRAME.unpack_from(data, at)
             after = at + size + _AROUND
-            if kind not in _KINDS:  # no AMQP: the library knows what to say of that
+            if kind not in _KINDS:  # not AMQP: let the library report it
                 after = end
             elif after > end:
                 break
@@ -134,7 +134,7 @@ class DeliveryReader:
         self._rest = data[at:]
 
     def _taken(self, kind: int, channel: int, payload: bytes, taker: Take) -> bool:
-        """Take a frame if it is part of a delivery; hand the delivery on when it is whole."""
+        """Consume a frame if it is part of a delivery, and dispatch the delivery once it is complete."""
         if kind == _METHOD:
             if payload[:4] != _DELIVER:
                 return False

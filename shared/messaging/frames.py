@@ -30,7 +30,7 @@ from shared.messaging.wire import (
 )
 
 KEPT: Final = 256
-"""Encodings kept. A file's messages need one per record type; when there are more than these, all are made anew."""
+"""Cached encodings. A file's messages need one per record type; a full cache is cleared."""
 
 OVERHEAD: Final = 8
 """Bytes a frame has around its payload."""
@@ -63,9 +63,9 @@ class _Stamp:
 
 
 class Frames:
-    """Makes frames for one channel. ``frame_max`` is the size of frame the broker allows, 0 for any.
+    """Encodes frames for one channel. ``frame_max`` is the broker's frame size limit, 0 for none.
 
-    ``mandatory`` is asked, once for an exchange and routing key, whether the broker must have a queue for a message.
+    ``mandatory`` is called once per exchange and routing key, and returns whether the message must be routable.
     """
 
     def __init__(self, channel: int, frame_max: int, mandatory: Callable[[str, str], bool]) -> None:
@@ -179,8 +179,8 @@ def _number(name: str, value: int) -> bytes:
 def _short(text: str) -> bytes:
     """Encode a short string, which AMQP limits to 255 bytes.
 
-    Only the name of a file that is no text and of no profile can be longer. It is cut: no line belongs to such a file,
-    and a message that cannot be written would keep back all that wait with it.
+    Only a file name that is not valid text and matches no profile can be longer. It is truncated: such a file has no
+    records, and an unencodable message would block all those queued with it.
     """
     data = text.encode()
     if len(data) > 255:

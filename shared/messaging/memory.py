@@ -1,7 +1,7 @@
-"""A broker in this process's memory, for the embedded mode and for simulation tests.
+"""An in-memory broker for the embedded mode and for simulation tests.
 
-It keeps the promises of the real one and no more: at least once, no order across consumers, redelivery of what was
-not acknowledged. With a ``Chaos`` it makes use of all the freedom those promises leave, by a seed.
+It gives the real broker's guarantees and no more: at-least-once delivery, no order across consumers, and redelivery of
+unacknowledged messages. A ``Chaos`` injects the seeded faults that those guarantees allow.
 """
 
 import asyncio
@@ -18,7 +18,7 @@ from shared.messaging.topology import DEAD, Topology
 
 @dataclass(slots=True)
 class Chaos:
-    """How rough the broker plays: shares between 0 and 1, decided by ``seed``."""
+    """Fault injection settings: probabilities between 0 and 1, drawn from ``seed``."""
 
     seed: int
     duplicate: float = 0.0
@@ -67,12 +67,12 @@ class MemorySubscription:
         return batch
 
     async def ack(self) -> None:
-        """Forget what was handed out, unless the chaos loses the acknowledgement: then it comes again."""
+        """Acknowledge the delivered messages. If chaos loses an acknowledgement, the message is redelivered."""
         self._broker.check()
         lost = [m for m in self._held if self._broker.chaos and self._broker.chaos.happens(self._broker.chaos.lose_ack)]
         self._queue.unacked -= len(self._held)
         self._held.clear()
-        self._queue.arrived.set()  # for a consumer that waited because its hands were full
+        self._queue.arrived.set()  # wake a consumer that was at its prefetch limit
         self._broker.put_back(self._queue, lost)
 
     def close(self) -> None:
@@ -83,7 +83,7 @@ class MemorySubscription:
 
 
 class MemoryBroker:
-    """The broker protocol in memory. ``down`` makes it refuse everything, as a broker that is away does."""
+    """The broker protocol in memory. Setting ``down`` simulates an unavailable broker."""
 
     durable = False
     declared = 0
@@ -141,7 +141,7 @@ class MemoryBroker:
         return True
 
     async def knows(self, mark: str) -> bool:
-        """Forgetting is expected here: whoever starts it sends again what was not settled."""
+        """Return True: data loss is expected here, and unfinished work is resent on start."""
         return True
 
     async def remember(self, mark: str) -> None:
@@ -154,7 +154,7 @@ class MemoryBroker:
             await self._idle.wait()
 
     def wake_idle(self) -> None:
-        """A consumer found nothing to do: let ``idle`` look again."""
+        """Wake ``idle`` to check again, because a consumer found nothing to do."""
         self._idle.set()
 
     def check(self) -> None:

@@ -1,4 +1,4 @@
-"""One message on the broker, as every service sees it, whatever carries it."""
+"""The broker-independent message type that every service uses."""
 
 import functools
 import hashlib
@@ -29,7 +29,7 @@ class Message(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=
     file_no: int = 0
     line: int = 0
     timestamp: int = 0
-    """Seconds since 1970 at which the message was first made; a republished message keeps it."""
+    """Creation time in epoch seconds. A republished message keeps it."""
     traceparent: str = ""
     """W3C trace context: one trace per file, or the one that ``shared.tracing`` keeps."""
     code: str = ""
@@ -37,11 +37,11 @@ class Message(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=
     reason: str = ""
     """On a dead letter: one sentence for an operator, without personal data."""
     queue: str = ""
-    """On a dead letter: the queue whose consumer gave up, and to which a replay goes."""
+    """On a dead letter: the queue whose consumer dead-lettered it, and to which a replay goes."""
     replay: int = 0
     """How many times operators have replayed this message."""
     told: str = ""
-    """On an event that rests on a file: its number among the events of that file; see ``shared.db.numbered.told``."""
+    """On an event caused by a file: its sequence number among that file's events."""
 
     @property
     def routing_key(self) -> str:
@@ -54,13 +54,13 @@ class Message(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=
 
 
 def derived_id(*cause: str | int) -> str:
-    """Return an id that follows from its cause, so that saying a thing again is recognisably the same message."""
+    """Return an id derived from its cause, so that a republished message is recognisably the same."""
     text = "\x1f".join(map(str, cause))
     return hashlib.blake2b(text.encode(), digest_size=16).hexdigest()
 
 
 def trace_of(vpd: str, file: str, line: int) -> str:
-    """Return a W3C ``traceparent`` that nobody keeps: the file names the trace, the line the span."""
+    """Return an unsampled W3C ``traceparent``: the file identifies the trace, the line the span."""
     return f"00-{_trace_id(vpd, file)}-{line + 1:016x}-00"
 
 

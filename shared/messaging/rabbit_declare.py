@@ -1,4 +1,4 @@
-"""Exchanges, queues and bindings as RabbitMQ is told of them."""
+"""Declares exchanges, queues and bindings on RabbitMQ."""
 
 from shared.messaging.rabbit_link import LinkChannel
 from shared.messaging.topology import DEAD, DEAD_LENGTH, DELIVERY_LIMIT, NO_DELIVERY_LIMIT, Topology

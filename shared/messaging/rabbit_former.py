@@ -1,8 +1,8 @@
-"""The dead-letter queues of releases before 0.2, which were named for the routing key.
+"""Migrates the dead-letter queues of releases before 0.2, which were named after the routing key.
 
-From RabbitMQ 4.0 on they drop letters after 20 deliveries. The settings of a queue cannot be changed, nor can a quorum
-queue be deleted on condition that it is empty. So today's queue of another name is bound first, and the former one is
-emptied into it and goes; what comes meanwhile comes to both, which does no harm.
+From RabbitMQ 4.0 they drop messages after 20 deliveries. A queue's settings cannot be changed, and a quorum queue
+cannot be deleted conditionally. So the new queue is bound first, then the legacy one is drained into it and deleted.
+Messages that arrive meanwhile go to both, which is harmless.
 """
 
 import asyncio
@@ -23,24 +23,26 @@ from shared.messaging.topology import DEAD, Queue
 BATCH: Final = 500
 
 PATIENCE: Final = 5.0
-"""Seconds to wait for the next letter: another replica may have the last ones."""
+"""Seconds to wait for the next dead letter: another replica may have the last ones."""
 
 LONGEST: Final = 60.0
-"""Seconds after which moving letters pauses: that is a sign of life."""
+"""Seconds after which moving pauses, to report liveness."""
 
 REST: Final = 30.0
-"""Seconds for which a former queue must have been empty before it goes: what a consumer had in hand may come back."""
+"""Seconds that a legacy queue must stay empty before deletion, because in-flight messages may be requeued."""
 
 
 PAUSE: Final = 60.0
-"""Seconds until letters are tried again that could not be published; twice as long each time, up to ``LONGEST_PAUSE``.
-Each attempt is a delivery, and brokers that are short of memory or disk may refuse for hours."""
+"""Initial retry delay after a failed publish, doubling up to ``MAX_BACKOFF_SECONDS``.
+
+Each attempt counts as a delivery, and a broker that is short of memory or disk may refuse for hours.
+"""
 
 LONGEST_PAUSE: Final = 3600.0
 
 
 class Former:
-    """The former dead-letter queues of one broker."""
+    """Migrates the legacy dead-letter queues of one broker."""
 
     def __init__(self, links: Links, broker: Broker) -> None:
         self._links = links
@@ -50,9 +52,9 @@ class Former:
         self._failures = 0
 
     async def carry_over(self, queue: Queue) -> bool:
-        """Empty the former dead-letter queue of ``queue`` into today's and delete it; tell whether it is gone.
+        """Drain a legacy dead-letter queue into the current one and delete it. Return whether it is gone.
 
-        It stays while anybody else consumes it, such as a console of the former release.
+        It stays while it has another consumer, such as a console of the previous release.
         """
         if monotonic() < self._not_before:
             return False
@@ -62,7 +64,7 @@ class Former:
         return waiting is None
 
     async def _waiting(self, queue: Queue) -> int | None:
-        """Unbind the former queue and return how many letters wait in it; None when it is gone, now or since long."""
+        """Unbind the legacy queue and return its message count, or None if it no longer exists."""
         async with self._links.channel() as channel:
             with talk("carrying dead letters over"):
                 async with asyncio.timeout(rabbit_link.DEADLINE):
@@ -81,8 +83,9 @@ class Former:
                     return None
 
     async def _move(self, queue: Queue) -> None:
-        """Move letters until no more come, by one consumer: each that ends gives back what it had in hand, and the
-        broker drops a letter that was given back too often.
+        """Move dead letters until no more arrive, using a single consumer.
+
+        Closing a consumer requeues its in-flight messages, and the broker drops those requeued too often.
         """
         until = monotonic() + LONGEST
         async with self._broker.subscribe(queue.dead_key, prefetch=BATCH) as subscription:

@@ -1,8 +1,8 @@
 """Connections and channels to RabbitMQ, through aio-pika.
 
-Everything that waits has a deadline: publishing on a closed or blocked connection hangs in the client library
-otherwise. The connections are not "robust" ones: whoever uses one is told that it was lost, and asks again, so that
-nothing waits on a consumer that no longer exists.
+Every wait has a timeout, because the client library hangs when publishing on a closed or blocked connection. The
+connections are not "robust" ones: callers get an error on connection loss and reconnect, so nothing waits on a consumer
+that no longer exists.
 """
 
 import asyncio
@@ -23,29 +23,29 @@ from shared.messaging.deliveries import Deliveries, Take
 from shared.network.tls import CaFileError, ca_bundle_path, describe_failure
 
 DEADLINE: Final = 30.0
-"""Seconds any one conversation with the broker may take before it counts as unavailable."""
+"""Seconds that a broker operation may take before the broker counts as unavailable."""
 
 HEARTBEAT: Final = 15
 """Seconds; without heartbeats a dead peer may go unnoticed for eleven minutes."""
 
 GLANCE: Final = 0.01
-"""Seconds between two looks at whether the broker has let go of a channel."""
+"""Seconds between checks that the broker has released a channel."""
 
 FAREWELL: Final = 5.0
-"""Seconds for closing what may be gone already."""
+"""Seconds allowed for closing a channel or connection that may already be gone."""
 
 
 class LinkChannel(aio_pika.Channel):
-    """A channel that also shows what is beneath it, for the fast paths that aio-pika has no way for (ADR 12)."""
+    """A channel that exposes its underlying aiormq channel, for fast paths that aio-pika lacks (ADR 12)."""
 
     below: Channel
 
     def on_closed(self, tell: Callable[[object], None]) -> None:
-        """Call ``tell`` when the channel is closed, whoever closes it, and also if it was closed before."""
+        """Call ``callback`` when the channel closes for any reason, even if it is already closed."""
         asyncio.ensure_future(self.closed()).add_done_callback(tell)
 
     def give(self, take: Take) -> None:
-        """Have the deliveries go to ``take``, until the channel is closed."""
+        """Route deliveries to ``handler`` until the channel is closed."""
         number, takers = self.below.number, cast("Link", self._connection).deliveries.takers
         takers[number] = take
 
@@ -57,16 +57,15 @@ class LinkChannel(aio_pika.Channel):
 
 
 class Wire(aiormq.Connection):
-    """What is beneath a connection.
+    """The underlying aiormq connection, with a fix for a memory leak.
 
-    A closed channel takes its callback back from ``closing``. aiormq makes another future at each call, so the callback
-    would stay for as long as the connection lives: a hundred megabytes a day in a service that asks for the depth of
-    eleven queues every minute.
+    A closed channel removes its callback from ``closing``. aiormq creates a new future on each access, so the callback
+    would stay for the connection's lifetime: 100 MB a day in a service that polls the depth of 11 queues every minute.
     """
 
     @cached_property
     def closing(self) -> asyncio.Future[Any]:
-        """The one future that tells of the end."""
+        """The single future that completes when the connection closes."""
         return super().closing
 
 
@@ -114,7 +113,7 @@ class Link(aio_pika.Connection):
 
     @property
     def is_closed(self) -> bool:
-        """Whether it was closed or lost. aio-pika's own answer tells only of what was closed from here."""
+        """Whether it was closed or lost. aio-pika's own property covers only a local close."""
         return self.transport is None or self.transport.connection.is_closed
 
 
@@ -130,7 +129,7 @@ class Links:
 
     @property
     def lost(self) -> bool:
-        """Whether a connection was lost and is not made anew yet: the broker may have forgotten everything since."""
+        """Whether a connection was lost and not yet reopened. The broker may have lost its state since."""
         return any(connection.is_closed for connection in self._connections.values())
 
     async def open_channel(self, purpose: str, *, confirms: bool) -> LinkChannel:
@@ -141,7 +140,7 @@ class Links:
                 if connection is not None and not connection.is_closed:
                     with suppress(*CONNECTION_EXCEPTIONS):
                         return await _open(connection, confirms=confirms)
-                    connection.deliveries.cut()  # it was lost, and nobody has noticed yet
+                    connection.deliveries.cut()  # it was lost without being detected
                     if self._connections.get(purpose) is connection:
                         del self._connections[purpose]
                 return await _open(await self._connection(purpose), confirms=confirms)
@@ -160,7 +159,7 @@ class Links:
         while self._connections:
             _, connection = self._connections.popitem()
             await close(connection)
-            connection.deliveries.cut()  # a broker that says nothing leaves it open
+            connection.deliveries.cut()  # an unresponsive broker leaves it open
 
     async def _connection(self, purpose: str) -> Link:
         async with self._connecting:
@@ -196,10 +195,10 @@ async def _open(connection: Link, *, confirms: bool) -> LinkChannel:
 
 
 async def _leave(channel: LinkChannel) -> None:
-    """Close a channel for good.
+    """Close a channel and make sure that the broker has released it.
 
-    Whoever is cancelled while closing it may leave it open at the broker, which goes on giving messages to a consumer
-    that is no more. Then the connection is cut: the messages come back, and everybody who uses it makes another.
+    A cancellation during the close can leave it open at the broker, which keeps delivering to a dead consumer. The
+    connection is then aborted: the messages are requeued and its users reconnect.
     """
     link = cast("Link", channel._connection)  # noqa: SLF001 - as its subclass may
 
@@ -219,7 +218,7 @@ async def _leave(channel: LinkChannel) -> None:
 
 
 async def close(one: LinkChannel | Link) -> None:
-    """Close a channel or connection that may already be gone; there is nobody left to tell."""
+    """Close a channel or connection that may already be gone, ignoring connection errors."""
     with cancellable(), suppress(*CONNECTION_EXCEPTIONS):
         async with asyncio.timeout(FAREWELL):
             await one.close()
@@ -227,7 +226,7 @@ async def close(one: LinkChannel | Link) -> None:
 
 @contextmanager
 def talk(what: str) -> Iterator[None]:
-    """Hold a conversation with the broker: a loss of it is told as BrokerUnavailableError, a cancellation ends it."""
+    """Wrap a broker operation: raise connection loss as BrokerUnavailableError and propagate cancellation."""
     with cancellable():
         try:
             yield

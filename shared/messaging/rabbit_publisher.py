@@ -1,8 +1,7 @@
-"""Publishes whole windows of messages over one channel: one write for many messages, answers collected by their tags.
+"""Publishes windows of messages over one channel: one write for many messages, with confirms matched by tag.
 
 The client library publishes message by message, with a future, a queue entry and several lookups for each, which costs
-more than the broker does. What is used of it here, beyond its documented interface, stands in
-``docs/adr/0012-whole-windows-in-one-write.md``.
+more than the broker's own work. ``docs/adr/0012-whole-windows-in-one-write.md`` lists the library internals used here.
 """
 
 import asyncio
@@ -29,7 +28,7 @@ WINDOW_BYTES: Final = 512 * 1024
 """Bytes after which a window is written although it has room for more messages."""
 
 IN_FLIGHT: Final = 4
-"""Windows written and not answered for. More would not make the broker faster, only its answers later."""
+"""Unconfirmed windows. More would only delay confirms, not raise throughput."""
 
 
 _TOO_LARGE: Final = "message size"
@@ -107,7 +106,7 @@ class Publisher:
             raise BrokerUnavailableError("the channel for publishing was closed")
 
     async def _take(self, received: tuple[int, object]) -> None:
-        """Take a frame from the connection's reader: answers stay here, the rest is the library's."""
+        """Intercept a frame from the connection's reader: handle confirms and returns, and forward the rest."""
         frame = received[1]
         if isinstance(frame, Basic.Ack | Basic.Nack):
             taken = isinstance(frame, Basic.Ack)
@@ -123,7 +122,7 @@ class Publisher:
             await self._pass_on(received)
 
     def _explain_loss(self) -> None:
-        """Raise MessageTooLargeError if that is why the broker closed the channel, and not for a while."""
+        """Raise MessageTooLargeError if that is why the broker closed the channel, as it is not transient."""
         closing = self._below.closing
         why = closing.exception() if closing.done() and not closing.cancelled() else None
         if isinstance(why, ChannelPreconditionFailed) and _TOO_LARGE in str(why):
@@ -132,7 +131,7 @@ class Publisher:
             )
 
     def _mandatory(self, exchange: str, routing_key: str) -> bool:
-        """Tell whether a message must have a queue. An event may find nobody interested; the rest was declared."""
+        """Return whether a message must be routable. An event may have no subscriber; all else was declared."""
         return exchange in ("", DEAD) or bool(self._topology.routes(exchange, routing_key))
 
 

@@ -36,18 +36,18 @@ class RabbitSubscription:
         channel.below.on_consumer_cancel_callbacks.add(self._end)
 
     async def consume(self, queue: str, prefetch: int) -> None:
-        """Begin to consume, with a single message. What it was given is counted by the broker when a process ends.
+        """Start consuming with a prefetch of 1, because the broker counts deliveries when a process dies.
 
-        Were a thousand messages fetched each time, the one that ends the process would take the others with it to the
-        dead letters. So there is room for more only once one came that nobody had before, or those that had come back
-        were brought to their end, twice as many each time.
+        With a large prefetch, a message that crashes the process would take the others with it to the dead letters. So
+        the prefetch opens fully once a first-time delivery arrives, and otherwise doubles each time redelivered
+        messages are acknowledged.
         """
         self._queue = await self._channel.get_queue(queue, ensure=False)
         self._most = prefetch
         await self._make_room(1)
 
     def take(self, delivery: Delivery) -> None:
-        """Keep a delivery that has just come."""
+        """Buffer a new delivery."""
         self._waiting.append(delivery)
         self._changed.set()
 
@@ -77,7 +77,7 @@ class RabbitSubscription:
         await self._make_room(2 * self._room)
 
     async def _make_room(self, count: int) -> None:
-        """Let the broker give us so many messages before we acknowledge. It asks for a new consumer each time."""
+        """Raise the prefetch limit, which needs a new consumer each time."""
         count = min(count, self._most)
         if count <= self._room or self._queue is None:
             return
@@ -85,7 +85,7 @@ class RabbitSubscription:
             async with asyncio.timeout(rabbit_link.DEADLINE):
                 if self._consumer:
                     await self._queue.cancel(self._consumer)
-                # What is in hand came to the consumer before, and does not count for the next.
+                # In-flight messages belong to the previous consumer and do not count against the new one.
                 await self._channel.set_qos(prefetch_count=count - self._held - len(self._waiting))
                 # Deliveries do not reach the library, so what it would call is never called.
                 self._consumer = await self._queue.consume(_never)

@@ -24,12 +24,15 @@ from shared.messaging.topology import DEAD, DEAD_LENGTH, DELIVERY_LIMIT, Topolog
 __all__ = ["DEAD", "DEAD_LENGTH", "DELIVERY_LIMIT", "RabbitBroker", "RabbitSubscription"]
 
 LANES: Final = 2
-"""Channels for publishing. RabbitMQ routes what comes over one channel in one process, so whoever publishes several
-things at once gets a second; whoever waits for each confirm always has the first, and what they say stays in order."""
+"""Channels for publishing.
+
+RabbitMQ routes each channel in one process, so concurrent publishers get a second one. A publisher that waits for each
+confirm always uses the first, which keeps its messages in order.
+"""
 
 
 class RabbitBroker:
-    """RabbitMQ behind the broker protocol. After a loss the next call connects anew."""
+    """The broker protocol on RabbitMQ. After a connection loss, the next call reconnects."""
 
     durable = True
 
@@ -84,7 +87,7 @@ class RabbitBroker:
             with talk("publishing"):
                 await publisher.publish(messages, rabbit_link.DEADLINE)
         except BrokerUnavailableError:
-            # The fate of what was written is unknown: leave the channel, so that late confirms meet nobody.
+            # The outcome of the writes is unknown: abandon the channel, so that late confirms are ignored.
             if self._publishers[lane] is publisher:
                 self._publishers[lane] = None
             await rabbit_link.close(publisher.channel)
@@ -108,11 +111,11 @@ class RabbitBroker:
             return found.declaration_result.message_count or 0
 
     async def carry_over(self) -> bool:
-        """Bring dead letters of former releases to today's queues; see ``rabbit_former``."""
+        """Migrate dead letters from earlier releases' queues; see ``rabbit_legacy_queues``."""
         return all([await self._former.carry_over(queue) for queue in self.topology.queues])
 
     async def knows(self, mark: str) -> bool:
-        """Tell whether the exchange is there that ``remember`` made."""
+        """Return whether the marker exchange that ``remember`` declared exists."""
         async with self._usable(), self._links.channel() as channel:
             with talk("looking for a mark"):
                 async with asyncio.timeout(rabbit_link.DEADLINE):
@@ -155,7 +158,7 @@ class RabbitBroker:
 
 @asynccontextmanager
 async def _in_turn(lock: asyncio.Lock) -> AsyncIterator[None]:
-    """Have something to oneself. While the broker does not answer, nobody waits for all who came before."""
+    """Acquire a lock with a timeout, so that callers do not queue behind an unresponsive broker."""
     with talk("waiting for the broker"):
         async with asyncio.timeout(rabbit_link.DEADLINE):
             await lock.acquire()

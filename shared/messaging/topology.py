@@ -19,11 +19,13 @@ AUDIT: Final = "bridge.audit"
 EXCHANGES: Final = (RECORDS, LMS, EVENTS, OUTCOMES, DEAD, BUNDLES, AUDIT)
 
 DIRECT: Final = frozenset((RECORDS, LMS))
-"""Exchanges that compare whole routing keys. Every record of every file goes through these, and walking patterns costs
-RabbitMQ as much a message as a third of all the rest (ADR 18); the others are topic exchanges."""
+"""Exchanges that match whole routing keys; the others are topic exchanges.
+
+Every record goes through these, and pattern matching would cost RabbitMQ a third more per message (ADR 18).
+"""
 
 ACTIONS: Final = ("upsert", "delete")
-"""What a record asks for: the second word of its type."""
+"""A record's action: the second word of its type."""
 
 QUEUE_LENGTH: Final = 200_000
 """Messages a queue may hold before publishers are refused; ingest keeps far fewer in flight."""
@@ -35,8 +37,10 @@ DELIVERY_LIMIT: Final = 50
 """Deliveries after which the broker itself dead-letters a message: one that kills its consumer every time."""
 
 NO_DELIVERY_LIMIT: Final = 2_147_483_647
-"""For dead letters, which have nowhere else to go: from 4.0 on, RabbitMQ drops them after 20 deliveries unless told
-otherwise. This is the largest number that every line of it takes."""
+"""The limit for dead-letter queues. From 4.0, RabbitMQ drops messages after 20 deliveries by default.
+
+This is the largest number that every RabbitMQ version accepts.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,13 +70,14 @@ class Queue:
 
     @property
     def dead(self) -> str:
-        """The name of the queue that holds what this one's consumer gave up on."""
+        """The name of this queue's dead-letter queue."""
         return f"{self.name}.dead-letters"
 
     @property
     def dead_key(self) -> str:
-        """The routing key of its dead letters. Releases before 0.2 gave the queue itself this name, and let the broker
-        drop letters from it.
+        """The routing key of its dead letters.
+
+        Releases before 0.2 used this as the dead-letter queue's name, and let the broker drop messages from it.
         """
         return f"{self.name}.dead"
 
@@ -135,7 +140,7 @@ class Topology:
     _routes: dict[tuple[str, str], tuple[str, ...]] = field(default_factory=dict, repr=False, compare=False)
 
     def routes(self, exchange: str, routing_key: str) -> tuple[str, ...]:
-        """Return the names of the queues that a message with this address reaches."""
+        """Return the names of the queues that a message with this routing key reaches."""
         known = self._routes.get((exchange, routing_key))
         if known is None:
             known = tuple(
@@ -152,11 +157,11 @@ class Topology:
         return known
 
     def kind(self, exchange: str) -> Literal["direct", "topic"]:
-        """Return the type of an exchange, in RabbitMQ's word."""
+        """Return the RabbitMQ type of an exchange."""
         return "direct" if exchange in self.direct else "topic"
 
     def keys(self, binding: Binding) -> tuple[str, ...]:
-        """Return what a binding is bound by: its pattern, or whole keys where the exchange knows no patterns."""
+        """Return a binding's keys: its pattern, or whole routing keys for a direct exchange."""
         return binding.each_key if binding.exchange in self.direct else (binding.pattern,)
 
     def queue(self, name: str) -> Queue:
@@ -165,7 +170,7 @@ class Topology:
 
 
 def topic_matches(pattern: str, routing_key: str) -> bool:
-    """Tell whether an AMQP topic pattern (``*`` one word, ``#`` any number of words) matches a routing key."""
+    """Return whether an AMQP topic pattern (``*`` one word, ``#`` any number of words) matches a routing key."""
     return _words_match(pattern.split("."), routing_key.split("."))
 
 

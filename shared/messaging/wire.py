@@ -1,7 +1,7 @@
-"""How a message is told in AMQP 0-9-1 properties, and read back. The writing half is ``shared.messaging.frames``.
+"""Decodes messages from AMQP 0-9-1 properties. The encoder is ``shared.messaging.frames``.
 
-CloudEvents defines no binding for AMQP 0-9-1, so its binary mode for AMQP 1.0 is carried over: events have their
-attributes as headers with the prefix ``cloudEvents:``, the body is the data alone. See ``docs/messaging.md``.
+CloudEvents defines no binding for AMQP 0-9-1, so its binary mode for AMQP 1.0 is used: an event's attributes are
+headers with the prefix ``cloudEvents:``, and the body is the data alone. See ``docs/messaging.md``.
 """
 
 import struct
@@ -18,7 +18,7 @@ PERSISTENT: Final = 2
 CONTENT_TYPE: Final = "application/json"
 
 TEXTS: Final = ("vpd", "stream", "traceparent", "told", "code", "reason", "queue")
-"""Attributes of a message that travel as headers holding text; one that is empty is left out."""
+"""Message attributes that are sent as text headers. Empty ones are omitted."""
 
 NUMBERS: Final = ("file_no", "line", "replay")
 """The same for numbers; zero is left out."""
@@ -30,7 +30,7 @@ HAS_CORRELATION_ID, HAS_MESSAGE_ID, HAS_TIMESTAMP, HAS_TYPE = 1 << 10, 1 << 7, 1
 
 _ALWAYS: Final = HAS_CONTENT_TYPE | HAS_HEADERS | HAS_DELIVERY_MODE | HAS_TIMESTAMP
 _SOMETIMES: Final = HAS_CORRELATION_ID | HAS_MESSAGE_ID | HAS_TYPE
-"""Properties of our messages; there are others that none has."""
+"""The properties that our messages may have. They use no others."""
 
 _TEXTS: Final = {name.encode(): name for name in TEXTS}
 _NUMBERS: Final = {name.encode(): name for name in NUMBERS}
@@ -39,7 +39,7 @@ _TEXT, _INTEGER_64, _INTEGER_32 = b"SlI"
 _LATEST: Final = 0xFFFF_FFFF
 """Above this the library takes a timestamp to be in milliseconds."""
 _UNREADABLE: Final = "unreadable"
-"""Stands for a routing key that is no text."""
+"""Replaces a routing key that is not valid text."""
 _FLAGS: Final = struct.Struct(">H")
 _SIZE: Final = struct.Struct(">I")
 _LONG: Final = struct.Struct(">q")
@@ -48,15 +48,15 @@ _MOMENT: Final = struct.Struct(">Q")
 
 
 def from_frames(method: bytes, content: bytes, body: bytes) -> Message:
-    """Read a delivery from the payloads of its frames: ``basic.deliver``, the content header, and the body's joined.
+    """Decode a delivery from its frame payloads: ``basic.deliver``, the content header and the joined body.
 
-    What we wrote ourselves is read here, only as far as it is needed; anything else is left to the library's decoder.
-    What even that cannot read comes out with empty identity.
+    Our own messages take a fast path that reads only what is needed. Anything else goes to the library's decoder, and
+    gets an empty identity if that fails too.
     """
     try:
         exchange, at = _short(method, 5 + method[4] + 9)
         routing_key, _ = _short(method, at)
-    except UnicodeDecodeError:  # a stranger's; AMQP allows any bytes, and this must not end the consumer
+    except UnicodeDecodeError:  # a foreign message: AMQP allows any bytes, and this must not stop the consumer
         exchange, routing_key = "", _UNREADABLE
     try:
         said = _of_ours(content)
@@ -69,7 +69,7 @@ def from_frames(method: bytes, content: bytes, body: bytes) -> Message:
 
 
 def _of_ours(content: bytes) -> dict[str, Any] | None:
-    """Return the attributes of a message of ours; None when there is anything that we do not write."""
+    """Return the attributes of one of our messages; None if it contains anything that we do not write."""
     (flags,) = _FLAGS.unpack_from(content, 12)
     if flags & ~_SOMETIMES != _ALWAYS:
         return None
@@ -90,7 +90,7 @@ def _of_ours(content: bytes) -> dict[str, Any] | None:
 
 
 def _headers(content: bytes, at: int, end: int, said: dict[str, Any]) -> bool:
-    """Read those headers that are attributes of a message; tell whether all are as we write them."""
+    """Read the headers that are message attributes; return whether all are encoded as we write them."""
     while at < end:
         after = at + 1 + content[at]
         name, kind = content[at + 1 : after], content[after]
@@ -128,7 +128,7 @@ def _properties(content: bytes) -> Basic.Properties:
 
 
 def from_delivery(exchange: str, routing_key: str, properties: Basic.Properties, body: bytes) -> Message:
-    """Read a delivery. What a stranger published without our headers comes out with empty identity."""
+    """Decode a delivery. A foreign message without our headers gets an empty identity."""
     headers = properties.headers or {}
     said: dict[str, Any] = {name: str(headers[name]) for name in TEXTS if name in headers}
     said |= {name: headers[name] for name in NUMBERS if isinstance(headers.get(name), int)}
@@ -148,7 +148,7 @@ def from_delivery(exchange: str, routing_key: str, properties: Basic.Properties,
 
 
 def _broker_gave_up(headers: dict[str, Any]) -> dict[str, Any]:
-    """Describe a message that the broker itself dead-lettered: its consumer never got to say why."""
+    """Describe a message that the broker dead-lettered, for which the consumer recorded no reason."""
     reason = str(headers.get("x-first-death-reason", "unknown"))
     return {
         "queue": str(headers["x-first-death-queue"]),

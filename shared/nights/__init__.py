@@ -1,1 +1,1 @@
-"""The nightly cycle: each service's named steps per trust, run once a day by one of its replicas, and visible."""
+"""The scheduler: runs each service's named steps once a day per trust, on one replica, and records the runs."""

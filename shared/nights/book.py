@@ -1,4 +1,4 @@
-"""The book of a service's nights: what was due, what ran, what is late. It is read without the service."""
+"""The run history of a service's scheduled steps. It can be read without building the service."""
 
 from collections.abc import Iterable, Mapping
 from datetime import date
@@ -14,7 +14,7 @@ from shared.nights.views import entry
 
 
 class NightBook:
-    """Tells of the nights of one service. ``steps`` are those its trusts have now."""
+    """Reports which of a service's steps were due, ran or are late. ``steps`` are its trusts' current steps."""
 
     def __init__(self, service: str, metadata: MetaData, steps: Mapping[StepKey, Step], clock: Clock) -> None:
         """Take the tables from ``metadata``, the service's own."""

@@ -1,4 +1,4 @@
-"""What a service says of its part of the night: which steps it has, when, and what each does."""
+"""The types with which a service declares its scheduled steps: when each runs and what it does."""
 
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
@@ -10,7 +10,7 @@ from shared.nights.schedule import Step
 
 @dataclass(frozen=True, slots=True)
 class Night:
-    """One trust's night, as a step is given it. ``by_hand``: somebody asked for it, whether it was run or not."""
+    """One run of a step for a trust and day. ``is_manual``: an operator requested it, even if it has already run."""
 
     vpd: str
     day: date
@@ -18,30 +18,30 @@ class Night:
 
 
 Work = Callable[[Night], Awaitable[Mapping[str, int]]]
-"""Does a step's work and returns what it counted. Running it again for the same night must do no harm."""
+"""Runs a step and returns its counts. It must be idempotent."""
 
 
 When = Callable[[TrustConfig], Step | None]
-"""The step as the trust's settings have it; None: the trust has no such step. Its name is always the same."""
+"""Returns a trust's step, always under the same name; None if the trust does not have it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Duty:
-    """A step of every trust that has it."""
+    """A step's schedule and action."""
 
     when: When
     work: Work
 
 
 def at_midnight(_: TrustConfig) -> Step:
-    """Return the step in which a new day is begun."""
+    """Return the step that starts a new day."""
     return Step("new-day", "00:00")
 
 
 def new_day(tick: Callable[[str], Awaitable[int]], forget: Callable[[str], Awaitable[None]]) -> Duty:
-    """Return the step that does at midnight, to the end, what ``tick`` does some of at a time for one trust.
+    """Return the midnight step, which calls ``tick`` for a trust until it has nothing left to do.
 
-    ``forget`` removes what a trust needs no longer.
+    ``prune`` then deletes data that the trust no longer needs.
     """
 
     async def work(night: Night) -> dict[str, int]:

@@ -1,4 +1,4 @@
-"""Keeps the rows of nights in step with the clock: what comes next, and what is to be run now."""
+"""Plans the upcoming runs of scheduled steps and chooses which to run now."""
 
 from collections.abc import Mapping
 from datetime import datetime
@@ -10,14 +10,14 @@ from shared.nights.store import AnyRow, NightStore, StepKey
 
 
 class Planner:
-    """Plans and chooses for one service. Every step that was ever planned has a row that is not settled."""
+    """Plans one service's runs. Every step that was ever planned has one unfinished row."""
 
     def __init__(self, store: NightStore, steps: Mapping[StepKey, Step]) -> None:
         self._store = store
         self._steps = steps
 
     async def plan(self, connection: AsyncConnection, now: datetime) -> None:
-        """See that each step has its next occurrence, at the time the settings say. At the start, and once a day."""
+        """Ensure that each step has its next occurrence at the configured time. Called at start-up and daily."""
         ahead = await self._store.ahead(connection)
         missing = [key for key in self._steps if key not in ahead]
         newest = await self._store.newest(connection, missing)
@@ -29,14 +29,14 @@ class Planner:
                     await self._store.move(connection, key, row.day, due_at(row.day, step.at))
 
     async def plan_step(self, connection: AsyncConnection, key: StepKey, now: datetime) -> None:
-        """See that one step has its next occurrence."""
+        """Ensure that one step has its next occurrence."""
         newest = await self._store.newest(connection, [key])
         await self._store.add(connection, [(key, one) for one in plan(self._steps[key], newest.get(key), now)])
 
     async def claim(self, connection: AsyncConnection, key: StepKey, now: datetime) -> AnyRow | None:
-        """Choose the day to run, settle the days it stands for, and note that it is being run.
+        """Choose the day to run, mark the missed days that it covers, and record that it is running.
 
-        The caller holds the step. Return the row as it was before, None when nothing is to be run now.
+        The caller holds the step's lock. Returns the row as it was before, or None if nothing is to run now.
         """
         await self.plan_step(connection, key, now)
         rows = {row.day: row for row in await self._store.of_step(connection, *key, now)}
@@ -46,6 +46,6 @@ class Planner:
             return None
         row = rows[choice.day]
         await self._store.cover(connection, key, choice.covered, choice.day)
-        # Whoever dies over it is replaced at once the first time, and ever later if that happens again and again.
+        # After a crash, another replica takes over at once the first time, and with backoff after that.
         await self._store.begin(connection, key, choice.day, now, now + pause(row.attempts))
         return row

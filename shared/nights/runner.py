@@ -1,8 +1,8 @@
-"""Runs the steps of nights: each once, by whichever replica gets to it first.
+"""Runs scheduled steps, each once, on whichever replica claims it first.
 
-What is due stands in the table, so a round with nothing due costs one query for all trusts. A step is held by an
-advisory lock for as long as it is run, and "done" is committed by the transaction that holds the lock: a replica that
-died, or lost its connection, has let go of the step, has not noted it as done, and another takes it over.
+Due runs are rows in a table, so a poll with nothing due costs one query for all trusts. A running step holds an
+advisory lock, and the transaction that holds the lock commits "done". A replica that crashes or loses its connection
+therefore releases the step without marking it done, and another takes over.
 """
 
 import asyncio
@@ -29,16 +29,16 @@ from shared.transient import code_of, is_transient
 JOB: Final = "nights"
 
 STEP_SECONDS: Final = 150
-"""A step that takes longer is broken off and tried again, which goes on where it was."""
+"""A step that takes longer is cancelled and retried, and resumes where it stopped."""
 
 ROUND_SECONDS: Final = 30
-"""No further step is begun in a round that has taken so long, so that a round is a sign of life."""
+"""No further step is started after this long, so that the liveness check sees progress."""
 
 log = structlog.get_logger(__name__)
 
 
 class Nights:
-    """The nights of one service, for all its trusts."""
+    """Runs one service's scheduled steps for all its trusts."""
 
     def __init__(self, work: Work, trusts: Sequence[TrustConfig], duties: Sequence[Duty], metadata: MetaData) -> None:
         """Take the tables from ``metadata``, the service's own."""
@@ -56,7 +56,7 @@ class Nights:
         self.late: dict[StepKey, int] = {}
         """How many days of a step are late and not done."""
         self.waiting: dict[str, str] = {}
-        """Steps that failed and will be tried again, as ``completion-file 999``, and the code why."""
+        """The error codes of failed steps that will be retried, by a key such as ``completion-file 999``."""
 
     def steps(self, vpd: str) -> list[str]:
         """Return the names of a trust's steps."""
@@ -81,9 +81,9 @@ class Nights:
         return tried
 
     async def again(self, vpd: str, name: str, day: date, who: str, why: str) -> dict[str, Any]:
-        """Run a step for a day because somebody asks for it, whether it was run or not; return how that day stands.
+        """Run a step for a day at an operator's request, even if it has already run; return that day's status.
 
-        Raises DecisionError when the trust has no such step, its time has not come, or it is being run just now.
+        Raises DecisionError if the trust has no such step, it is not due yet, or it is running.
         """
         key = (vpd, name)
         if key not in self._steps:
@@ -105,7 +105,7 @@ class Nights:
         return {"code": ended.code, "result": dict(ended.result), "steps": told["steps"]}
 
     async def _turn(self, key: StepKey) -> int:
-        """Run one day of a step, unless another replica has it or has just done it."""
+        """Run one day of a step, unless another replica is running it or has just finished it."""
         async with self._work.engine.begin() as holder:
             if not await self._store.lock(holder, *key):
                 return 0
@@ -120,7 +120,7 @@ class Nights:
         return 1
 
     async def _attempt(self, key: StepKey, night: Night) -> Ended:
-        """Do a step's work; return how that ended."""
+        """Run a step's action and return the result."""
         result: Mapping[str, int] = {}
         code = ""
         limit = asyncio.timeout(STEP_SECONDS)
@@ -139,7 +139,7 @@ class Nights:
     async def _settle(
         self, holder: AsyncConnection, key: StepKey, one: Occurrence, started: datetime, ended: Ended, *, attempts: int
     ) -> None:
-        """Note how it ended, in the transaction that holds the step."""
+        """Record the result, in the transaction that holds the step's lock."""
         name = f"{key[1]} {key[0]}"
         if ended.code:
             await self._store.fail(holder, key, one.day, ended.code, ended.at + pause(attempts))
@@ -151,7 +151,7 @@ class Nights:
         log.info("step done", vpd=key[0], job=key[1], day=str(one.day))
 
     def _tell_late(self, rows: Sequence[AnyRow], now: datetime) -> None:
-        """Set the gauge, and write a line for each step that has become late."""
+        """Update the gauge, and log each step that has become late."""
         late: dict[StepKey, int] = {}
         for row in rows:
             key = (row.vpd, row.step)

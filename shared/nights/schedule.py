@@ -1,9 +1,8 @@
-"""When the steps of a night are due, what was missed, and what is late. No I/O here.
+"""Calculates when steps are due, which runs were missed and which are late. No I/O here.
 
-A step is due once for each of its days, at a local time of Europe/London (ESR's days are UK days). A local time that
-does not exist, when the clocks go forward, is due at the first moment after it; one that comes twice, when they go
-back, is due the first time only. Which days are settled is stored by whoever asks; a clock that jumps makes nothing
-run twice and leaves nothing out.
+A step is due once on each of its days, at a local time in Europe/London (ESR's days are UK days). A time that is
+skipped when the clocks go forward is due at the first instant after it; one that is repeated when they go back is due
+the first time only. The caller stores which days are finished, so a clock jump neither repeats nor skips a run.
 """
 
 from collections.abc import Sequence
@@ -16,14 +15,14 @@ from shared.clock import LONDON
 from shared.config import WEEKDAYS, Weekday
 
 LATE_MINUTES: Final = 30
-"""A step that has not ended so long after it was due is late, unless it says otherwise."""
+"""By default, a step is late if it has not finished this long after it was due."""
 
 MOST_EACH: Final = 31
-"""Missed days that are run one by one after an outage; those before are covered by the oldest of them."""
+"""How many missed days are run individually after an outage. The oldest of them covers any before it."""
 
 FIRST_PAUSE_SECONDS: Final = 60
 LONGEST_PAUSE: Final = timedelta(hours=1)
-"""Between two attempts of a step that fails."""
+"""The longest delay between two attempts of a failing step."""
 
 _MINUTE: Final = timedelta(minutes=1)
 _DAY: Final = timedelta(days=1)
@@ -31,7 +30,7 @@ _DAY: Final = timedelta(days=1)
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One step of a trust's night."""
+    """One scheduled step of a trust."""
 
     name: str
     at: str
@@ -44,7 +43,7 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Occurrence:
-    """A step's day, and the moment (UTC) at which it is due."""
+    """A step's day, and the time (UTC) at which it is due."""
 
     day: date
     due_at: datetime
@@ -52,7 +51,7 @@ class Occurrence:
 
 @dataclass(frozen=True, slots=True)
 class Pending:
-    """A day that has begun to be due and is not settled. ``next_at``: not to be tried before."""
+    """An unfinished day that is due. It is not attempted before ``next_at``."""
 
     day: date
     next_at: datetime
@@ -60,14 +59,14 @@ class Pending:
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """The day to run now, and the missed days it stands for."""
+    """The day to run now, and the missed days that it covers."""
 
     day: date
     covered: tuple[date, ...] = ()
 
 
 def due_at(day: date, at: str) -> datetime:
-    """Return the first moment (UTC) at which a clock in London shows this time of that day, or has passed it."""
+    """Return the first instant (UTC) at which London time has reached this time on that day."""
     wanted = datetime.combine(day, time.fromisoformat(at))
     moment = min(wanted.replace(tzinfo=LONDON, fold=fold).astimezone(UTC) for fold in (0, 1))
     while moment.astimezone(LONDON).replace(tzinfo=None) < wanted:  # only where the clocks go forward over it
@@ -76,10 +75,10 @@ def due_at(day: date, at: str) -> datetime:
 
 
 def plan(step: Step, newest: date | None, now: datetime) -> list[Occurrence]:
-    """Return the occurrences after ``newest`` (None: the trust is new), up to the first that is not due yet.
+    """Return the occurrences after ``newest`` (None for a new trust), up to the first that is not due yet.
 
-    None where ``newest`` is not due itself, or the step has no days. The day on which a trust is first served counts: a
-    step whose time has passed is due at once.
+    There are none if ``newest`` is not due itself or the step has no days. A trust's first day counts: a step whose
+    time has passed is due immediately.
     """
     if not step.days or (newest is not None and due_at(newest, step.at) > now):
         return []
@@ -95,9 +94,9 @@ def plan(step: Step, newest: date | None, now: datetime) -> list[Occurrence]:
 
 
 def choose(step: Step, pending: Sequence[Pending], now: datetime) -> Choice | None:
-    """Return what to run of the days that are due, None when all of it waits for another attempt.
+    """Choose which of the due days to run; None if all are waiting for a retry.
 
-    ``pending`` must not be empty; its order does not matter.
+    ``pending`` must not be empty. Its order does not matter.
     """
     days = sorted(pending, key=lambda one: one.day)
     if step.missed == "latest":
@@ -109,7 +108,7 @@ def choose(step: Step, pending: Sequence[Pending], now: datetime) -> Choice | No
 
 
 def pause(attempts: int) -> timedelta:
-    """Return how long to wait after so many attempts: not at all before the first, an hour at the longest."""
+    """Return the delay after this many attempts: none before the first, and at most an hour."""
     if attempts <= 0:
         return timedelta()
     return timedelta(seconds=compute_backoff(attempts - 1, FIRST_PAUSE_SECONDS, LONGEST_PAUSE.total_seconds()))

@@ -1,4 +1,4 @@
-"""The SQL of nights, on the two tables every service has of them."""
+"""SQL on a service's two scheduler tables."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -22,7 +22,7 @@ AnyRow = Row[*tuple[Any, ...]]
 
 @dataclass(frozen=True, slots=True)
 class Ended:
-    """How an attempt ended. ``code`` is empty when it did what it had to."""
+    """The result of an attempt. ``code`` is empty on success."""
 
     at: datetime
     result: Mapping[str, int]
@@ -30,7 +30,7 @@ class Ended:
 
 
 class NightStore:
-    """Reads and writes the nights of one service."""
+    """Reads and writes one service's scheduled runs."""
 
     def __init__(self, nights: Table, runs: Table) -> None:
         self._nights = nights
@@ -38,11 +38,11 @@ class NightStore:
         self._schema = nights.schema or ""
 
     async def lock(self, connection: AsyncConnection, vpd: str, step: str) -> bool:
-        """Take a step of a trust until the transaction ends, however it ends; return whether it was free."""
+        """Try to lock a trust's step until the transaction ends; return whether it was free."""
         return await locks.try_lock_for_transaction(connection, locks.make_night_step_key(self._schema, step, vpd))
 
     async def pending(self, connection: AsyncConnection, keys: Iterable[StepKey], upto: datetime) -> Sequence[AnyRow]:
-        """Return the unsettled nights of these steps that were due by a moment."""
+        """Return the unfinished runs of these steps that were due by ``upto``."""
         table = self._nights
         query = select(table).where(table.c.state.in_(PENDING), table.c.due_at <= upto)
         wanted = set(keys)
@@ -50,7 +50,7 @@ class NightStore:
         return [row for row in rows if (row.vpd, row.step) in wanted]
 
     async def ahead(self, connection: AsyncConnection) -> dict[StepKey, list[AnyRow]]:
-        """Return every unsettled night, due or not: each step that was ever planned has one."""
+        """Return every unfinished run, due or not. Each step that was ever planned has one."""
         table = self._nights
         found: dict[StepKey, list[AnyRow]] = {}
         for row in await connection.execute(select(table).where(table.c.state.in_(PENDING))):
@@ -58,7 +58,7 @@ class NightStore:
         return found
 
     async def of_step(self, connection: AsyncConnection, vpd: str, step: str, upto: datetime) -> Sequence[AnyRow]:
-        """Return the unsettled nights of one step that were due by a moment, locked."""
+        """Lock and return one step's unfinished runs that were due by ``upto``."""
         table = self._nights
         query = select(table).where(table.c.vpd == vpd, table.c.step == step, table.c.state.in_(PENDING))
         return (await connection.execute(query.where(table.c.due_at <= upto).with_for_update())).all()
@@ -71,7 +71,7 @@ class NightStore:
         return {(row.vpd, row.step): row.day for row in await connection.execute(query)}
 
     async def add(self, connection: AsyncConnection, nights: Sequence[tuple[StepKey, Occurrence]]) -> None:
-        """Plan nights; what another replica has planned stays as it is."""
+        """Add planned runs, leaving those that another replica has added."""
         rows = [
             {
                 "vpd": vpd,
@@ -87,13 +87,13 @@ class NightStore:
             await connection.execute(insert(self._nights).on_conflict_do_nothing(), rows)
 
     async def move(self, connection: AsyncConnection, key: StepKey, day: date, due_at: datetime) -> None:
-        """Have a night that is still ahead due at another moment: its time was changed in ``bridge.yaml``."""
+        """Change the due time of a future run, after its time was changed in ``bridge.yaml``."""
         values = {"due_at": due_at, "next_at": due_at}
         mine = self._is(*key, day) & (self._nights.c.state == "due")
         await connection.execute(update(self._nights).where(mine).values(values))
 
     async def cover(self, connection: AsyncConnection, key: StepKey, days: Sequence[date], by: date) -> None:
-        """Settle missed nights by a later one that is run for them too."""
+        """Mark missed runs as covered by a later one."""
         table = self._nights
         mine = (table.c.vpd == key[0]) & (table.c.step == key[1]) & table.c.day.in_(days)
         await connection.execute(update(table).where(mine).values(state="covered", covered_by=by))
@@ -101,14 +101,14 @@ class NightStore:
     async def begin(
         self, connection: AsyncConnection, key: StepKey, day: date, now: datetime, next_at: datetime
     ) -> None:
-        """Note that a night is being run. ``next_at``: when whoever finds it abandoned may take it over."""
+        """Mark a run as started. After ``next_at`` another replica may take it over if it was abandoned."""
         values = {"state": "running", "started_at": now, "next_at": next_at, "attempts": self._nights.c.attempts + 1}
         await connection.execute(update(self._nights).where(self._is(*key, day)).values(values))
 
     async def finish(
         self, connection: AsyncConnection, key: StepKey, one: Occurrence, started: datetime, ended: Ended, *, late: bool
     ) -> None:
-        """Note that a night is done; ``late`` is kept as it was where it had been done before."""
+        """Mark a run as done. ``late`` is unchanged if it had been done before."""
         table = self._nights
         done = {"state": "done", "started_at": started, "ended_at": ended.at, "result": dict(ended.result)}
         where = {"vpd": key[0], "step": key[1], "day": one.day, "due_at": one.due_at, "next_at": one.due_at}
@@ -118,19 +118,19 @@ class NightStore:
         await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "step", "day"], set_=changed))
 
     async def fail(self, connection: AsyncConnection, key: StepKey, day: date, code: str, next_at: datetime) -> None:
-        """Note why a night could not be run, and when it is tried again. One that is settled stays settled."""
+        """Record a run's error and its next attempt. A finished run stays finished."""
         mine = self._is(*key, day) & self._nights.c.state.in_(PENDING)
         values = {"state": "failed", "code": code, "next_at": next_at}
         await connection.execute(update(self._nights).where(mine).values(values))
 
     async def ask(self, connection: AsyncConnection, key: StepKey, day: date, now: datetime, who: str, why: str) -> int:
-        """Write down that somebody has a night run again; return the number of that."""
+        """Record an operator's request to run a step; return its id."""
         asked = {"vpd": key[0], "step": key[1], "day": day, "asked_at": now, "who": who, "why": why}
         row = insert(self._runs).values(asked).returning(self._runs.c.id)
         return int((await connection.execute(row)).scalar_one())
 
     async def answer(self, connection: AsyncConnection, vpd: str, number: int, ended: Ended) -> None:
-        """Write down what came of it."""
+        """Record the result of a manual run."""
         mine = (self._runs.c.vpd == vpd) & (self._runs.c.id == number)
         values = {"ended_at": ended.at, "result": dict(ended.result), "code": ended.code}
         await connection.execute(update(self._runs).where(mine).values(values))
@@ -142,13 +142,13 @@ class NightStore:
         return (await connection.execute(query.order_by(table.c.due_at, table.c.step))).all()
 
     async def open(self, connection: AsyncConnection, vpd: str, upto: datetime) -> Sequence[AnyRow]:
-        """Return a trust's unsettled nights that were due by a moment, oldest first."""
+        """Return a trust's unfinished runs that were due by ``upto``, oldest first."""
         table = self._nights
         query = select(table).where(table.c.vpd == vpd, table.c.state.in_(PENDING), table.c.due_at <= upto)
         return (await connection.execute(query.order_by(table.c.due_at, table.c.step))).all()
 
     async def asked(self, connection: AsyncConnection, vpd: str, day: date) -> Sequence[AnyRow]:
-        """Return who had steps of one day run again, and why, oldest first."""
+        """Return one day's manual runs with who and why, oldest first."""
         query = select(self._runs).where(self._runs.c.vpd == vpd, self._runs.c.day == day)
         return (await connection.execute(query.order_by(self._runs.c.id))).all()
 

@@ -1,4 +1,4 @@
-"""How a night is told to people and programs: the same for HTTP, the command line and reports."""
+"""Formats a scheduled run as JSON, for HTTP, the command line and reports alike."""
 
 from collections.abc import Iterable
 from datetime import datetime
@@ -11,7 +11,7 @@ from shared.service.credentials import describe_credential
 
 
 def entry(row: AnyRow, step: Step | None, now: datetime, asked: Iterable[AnyRow]) -> dict[str, Any]:
-    """Return one step of one day as JSON; moments are UK local times with their offset."""
+    """Return one day of one step as JSON. Times are UK local times with their offset."""
     open_late = row.state in PENDING and step is not None and is_late(step, row.due_at, now)
     return {
         "step": row.step,

@@ -1,1 +1,1 @@
-"""Telling again what a trust's facts imply, after a broker has forgotten it."""
+"""Republishes a trust's state after the broker has lost messages."""

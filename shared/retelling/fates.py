@@ -1,6 +1,7 @@
-"""What became of lines, told again where the first word was not the last: a parked line that was applied later.
+"""Republishes revised line outcomes, such as that of a parked line that was applied later.
 
-The first word about a line comes again with its record, as long as the file does not add up. Later ones do not.
+A line's first outcome is published again when its record is redelivered, while the file is incomplete. Revisions are
+not.
 """
 
 from typing import Final
@@ -15,7 +16,7 @@ _APART: Final = "\x1f"
 
 
 def fates_teller(service: str, metadata: MetaData) -> Teller:
-    """Return what tells the fates that a service has changed, by file and block."""
+    """Return the publisher of a service's revised outcomes, paged by file and block."""
     table = metadata.tables[f"{service}.line_fates"]
     key = (table.c.file, table.c.block)
 
@@ -28,7 +29,7 @@ def fates_teller(service: str, metadata: MetaData) -> Teller:
         for row in rows:
             for one in Block(row.block, bytearray(row.cells)).lines():
                 if one.revision > 1:
-                    unit.settle(vpd, row.file, one.line, one.fate)  # what stands is said again as it stands
+                    unit.settle(vpd, row.file, one.line, one.fate)  # setting the same outcome publishes it unchanged
         return f"{rows[-1].file}{_APART}{rows[-1].block}" if len(rows) == limit else ""
 
     return tell

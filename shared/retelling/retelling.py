@@ -1,10 +1,10 @@
-"""Tells the standing state of a trust again, a page at a time, whatever the broker forgot.
+"""Republishes a trust's current state, page by page, after the broker has lost messages.
 
-Services speak of changes only, and forget what the broker has confirmed. A broker that is restored empty takes such
-words with it, and nobody would ever say them again. Every event carries whole state and a revision, so whoever heard it
-before loses nothing by hearing it twice.
+Services publish only changes, and delete a message once the broker has confirmed it. If the broker is restored empty,
+those messages would never be published again. Every event carries full state and a revision, so receiving one twice is
+harmless.
 
-A service leaves a mark on the broker. Where the mark is gone, so may be everything else, and all is told again.
+Each service leaves a marker on the broker. If the marker is gone, anything may be, and everything is republished.
 """
 
 from collections.abc import Mapping, Sequence
@@ -22,21 +22,21 @@ from shared.messaging.broker import Broker
 JOB: Final = "retelling"
 
 PAGE: Final = 500
-"""Things told again in one transaction."""
+"""Items republished in one transaction."""
 
 log = structlog.get_logger(__name__)
 
 
 class Teller(Protocol):
-    """Tells a page of one part of a trust's state within a unit of work."""
+    """Publishes one page of one part of a trust's state, within a unit of work."""
 
     async def __call__(self, unit: Unit, vpd: str, after: str, limit: int) -> str:
-        """Tell up to ``limit`` things that follow ``after``; return where the next page begins, empty at the end."""
+        """Publish up to ``limit`` items after the cursor ``after``; return the next cursor, or empty at the end."""
         ...
 
 
 class Retelling:
-    """What one service has to tell again."""
+    """Republishes one service's state on request, or when the broker has lost its data."""
 
     def __init__(
         self,
@@ -46,7 +46,7 @@ class Retelling:
         tellers: Mapping[str, Teller],
         metadata: MetaData,
     ) -> None:
-        """``tellers``: by part of the service's state. The table is taken from ``metadata``, the service's own."""
+        """Take ``publishers`` by part of the service's state, and the table from the service's ``metadata``."""
         self._work = work
         self._broker = broker
         self._vpds = tuple(trust.vpd for trust in trusts)
@@ -58,13 +58,13 @@ class Retelling:
         self._is_asked = text(f"SELECT EXISTS (SELECT FROM {self._table}){marked}")  # noqa: S608 - names of our own
 
     async def ask(self, vpd: str, who: str, why: str) -> list[dict[str, Any]]:
-        """Have a trust's whole state told again, from the beginning; return what is to be told."""
+        """Start republishing a trust's whole state; return the pending parts."""
         async with self._work.engine.begin() as connection:
             await self._ask(connection, [vpd], who, why)
             return await self.standing(connection, vpd)
 
     async def standing(self, connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
-        """Return which parts of a trust's state are still to be told, who asked for it, and why."""
+        """Return the parts of a trust's state that are still to be republished, with who asked and why."""
         table = self._table
         rows = await connection.execute(select(table).where(table.c.vpd == vpd).order_by(table.c.part))
         return [
@@ -72,7 +72,7 @@ class Retelling:
         ]
 
     async def run(self) -> int:
-        """Look whether the broker has forgotten us, then tell a page; return whether there was one."""
+        """Check the broker's marker, then republish one page; return 1 if there was one."""
         if self._declared != self._broker.declared:
             declared = self._broker.declared
             await self._look()

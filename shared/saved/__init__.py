@@ -1,1 +1,1 @@
-"""What people and their programs save, on Windows too: tables, settings, secrets, and uploads on their way."""
+"""Parsers for files that people and their programs save, including on Windows: tables, settings and secrets."""

@@ -1,4 +1,4 @@
-"""Addresses for mail: what people write where there is none."""
+"""Distinguishes e-mail addresses from the placeholders that people enter instead."""
 
 import re
 from typing import Final
@@ -7,5 +7,5 @@ _ADDRESS: Final = re.compile(r"[^@\s]+@[^@\s]+")
 
 
 def is_address(said: str) -> bool:
-    """Tell whether a text has the form of an address, and is no ``none``, ``n/a`` or ``-``."""
+    """Return whether a text has the form of an e-mail address, unlike ``none``, ``n/a`` or ``-``."""
     return _ADDRESS.fullmatch(said.strip()) is not None

@@ -1,7 +1,7 @@
-"""The code page of a text that is not Unicode. Excel saves CSV in three, and the file does not say in which.
+"""Detects the code page of non-Unicode text. Excel saves CSV in three, and the file does not say which.
 
-Every byte means something in each of them, so the choice is the one that gives the fewest implausible words.
-Statistical detectors need more text than the few accented names of a staff list.
+Every byte is valid in each of them, so we choose the one that gives the fewest implausible words. Statistical detectors
+need more text than the few accented names of a staff list.
 """
 
 import re

@@ -1,11 +1,11 @@
-"""Days and times as British people, spreadsheets and learning management systems write them: day before month."""
+"""Parses dates and times as British users, spreadsheets and LMSs write them: day before month."""
 
 import re
 from datetime import datetime, timedelta
 from typing import Final, Generic, Literal, TypeVar
 
 LAST_CENTURY: Final = 70
-"""Years of two digits from here on are of the last century, as everywhere in POSIX."""
+"""Two-digit years from this value are in the 1900s, as in POSIX."""
 
 LAST_CENTURY_OF_BIRTHS: Final = 30
 """The same for births, as in Excel."""
@@ -39,7 +39,7 @@ _NUMBERS: Final = re.compile(r"\s*([0-9]{1,2})[/.-]([0-9]{1,2})[/.-](?:[0-9]{4}|
 
 
 def moment_of(said: str, *, birth: bool = False) -> datetime | None:
-    """Return the moment that a text says, at midnight when it says a day alone; None when it says none."""
+    """Parse a date and optional time (default midnight). Return None if the text is not a date."""
     said = " ".join(said.split())  # thin and hard blanks among them
     if _SERIAL.fullmatch(said):
         return convert_serial(float(said), EXCEL_EPOCH)
@@ -69,7 +69,7 @@ class MonthFirstDetector(Generic[Place]):
         self.place: Place | None = None
         """Of the first date that has the month first, as long as no date has the day first."""
         self.day_first = False
-        """Whether a date has the day first. A month above twelve is then a slip, and a fault of its row only."""
+        """Whether any date has the day first. A month above 12 is then a typo, and an error in its row only."""
 
     def add(self, text: str, place: Place) -> None:
         """Check one date of the table."""
@@ -81,7 +81,7 @@ class MonthFirstDetector(Generic[Place]):
 
 
 def order_of(said: str) -> Order | None:
-    """Tell whether the day or the month must stand first in a date of numbers; None where either may, or it is none."""
+    """Return whether a numeric date must have the day or the month first; None if ambiguous or not a date."""
     found = _NUMBERS.match(said)
     if found is None:
         return None

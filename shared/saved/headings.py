@@ -1,4 +1,4 @@
-"""Which row of a table holds its headings, and where each column stands, however people have spelled them."""
+"""Finds a table's heading row and its columns, tolerating differences in spelling."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -7,7 +7,7 @@ from typing import Final, Literal
 from unicodedata import normalize
 
 Further = Literal["refuse", "unlike", "ignore"]
-"""What becomes of a column that nobody asked for. ``unlike``: it is ignored unless its name is like a missing one's."""
+"""How to treat an unexpected column. ``unlike`` ignores it unless its name resembles a missing column's."""
 
 _SIGNS: Final = re.compile(r"[\W_]+")
 _WORDS: Final = re.compile(r"[^\W_]+")
@@ -17,7 +17,7 @@ _TOO_COMMON: Final = frozenset({"id", "idnumber", "name", "of", "on", "the", "nu
 
 @dataclass(frozen=True, slots=True)
 class Heading:
-    """A column that is looked for. ``needed``: a table without it is another."""
+    """An expected column. ``needed`` means that the table must have it."""
 
     name: str
     needed: bool = True
@@ -27,7 +27,7 @@ class Heading:
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """What a row says as a row of headings. ``columns``: from our names to places in a row."""
+    """The result of matching a row as the heading row. ``columns`` maps our names to cell indexes."""
 
     columns: Mapping[str, int]
     missing: tuple[str, ...] = ()
@@ -37,12 +37,12 @@ class Found:
 
     @property
     def fits(self) -> bool:
-        """Whether it is the row that was looked for."""
+        """Whether this is the heading row."""
         return not (self.missing or self.twice or self.strange)
 
     @property
     def fault(self) -> str:
-        """What is wrong with it, without a word of the file's: without headings that may be somebody's name."""
+        """The error message. It quotes nothing from the file, where a cell may hold a person's name."""
         if self.twice:
             return f"the heading {_listed(self.twice)} stands twice"
         if self.missing:
@@ -67,7 +67,7 @@ class Headings:
             self._aliases[heading.name] = set(map(folded, heading.aliases)) - set(self._folded.values())
 
     def find(self, cells: Sequence[str]) -> Found:
-        """Tell what a row says as a row of headings: as it is written, else by its letters and digits alone."""
+        """Match a row against the headings: exactly first, then by letters and digits only."""
         alike: dict[str, list[int]] = {}
         for place, cell in enumerate(cells):
             alike.setdefault(folded(cell), []).append(place)
@@ -101,7 +101,7 @@ class Headings:
 
 
 def folded(heading: str) -> str:
-    """Return what tells a heading from others: capitals, blanks, hyphens and underscores do not."""
+    """Normalise a heading for comparison, ignoring case, spaces, hyphens and underscores."""
     said = normalize("NFKC", heading).casefold()
     return _SIGNS.sub("", said) or said.strip()
 

@@ -1,4 +1,4 @@
-"""Names that are passed over in every folder and on every server: of files on their way, and of no data."""
+"""File names that are ignored in every folder and on every server: partial uploads and system files."""
 
 from typing import Final
 
@@ -10,6 +10,6 @@ _OF_WINDOWS: Final = ("thumbs.db", "desktop.ini")
 
 
 def is_passed_over(name: str) -> bool:
-    """Whether nobody means a file of this name to be taken. Capitals make no difference."""
+    """Whether a file with this name should be ignored. Case-insensitive."""
     folded = name.casefold()
     return folded.startswith(_BEGINNINGS) or folded.endswith(_ENDINGS) or folded in _OF_WINDOWS

@@ -1,4 +1,4 @@
-"""UTF-16 as it is read like any other text: as a file of UTF-8, so that lines and places are found in bytes."""
+"""Transcodes UTF-16 files to UTF-8 on the fly, so that lines and offsets can be found in bytes."""
 
 import codecs
 import io
@@ -11,7 +11,7 @@ _HEAD: Final = 64
 
 
 def as_utf_8(file: BinaryIO) -> BinaryIO:
-    """Return a file whose lines can be found in bytes and that says what ``file`` says; it stands at its start."""
+    """Return ``file`` positioned at its start, wrapped in a transcoder if it is UTF-16."""
     head = file.read(_HEAD)
     file.seek(0)
     encoding = next((name for mark, name in MARKS.items() if head.startswith(mark) and name != "utf-8"), "")
@@ -21,7 +21,7 @@ def as_utf_8(file: BinaryIO) -> BinaryIO:
 
 
 class _Recoded(io.RawIOBase):
-    """Decodes as it is read. A place is found by reading up to it: spreadsheets make such files, not servers."""
+    """Decodes while reading. Seeking reads from the start, which is fine for files saved from spreadsheets."""
 
     def __init__(self, file: BinaryIO, encoding: str) -> None:
         super().__init__()

@@ -1,7 +1,7 @@
-"""Rows of a text table with the line each begins on and the byte it ends at, in bounded memory whatever the file holds.
+"""Reads the rows of a text table with their line numbers and end offsets, in bounded memory.
 
-Python's own reader takes the rows apart. It is fed line by line and takes no more lines than the row has, so the place
-behind a row is known, and reading can go on there later without reading what is before it.
+Python's ``csv`` reader parses the rows. It is fed line by line and never reads ahead, so the offset after each row is
+known and reading can resume there later.
 """
 
 import csv
@@ -26,7 +26,7 @@ _BYTE_ORDER_MARK: Final = b"\xef\xbb\xbf"
 
 
 class Form(Protocol):
-    """How a text table is written."""
+    """The encoding and dialect of a text table."""
 
     @property
     def encoding(self) -> str:
@@ -54,7 +54,7 @@ class Row(msgspec.Struct, frozen=True):
 
 
 class UnreadableFileError(FileRefusedError):
-    """The file cannot be read on from ``line``; ``sentence`` says why, when it is more than the code's meaning."""
+    """The file is unreadable from ``line`` on. ``sentence`` gives the reason, defaulting to the code's meaning."""
 
     def __init__(self, code: LmsCode, line: int, sentence: str = "") -> None:
         super().__init__(code, sentence or code.meaning)
@@ -62,7 +62,7 @@ class UnreadableFileError(FileRefusedError):
 
 
 def read_rows(file: BinaryIO, form: Form, offset: int = 0, line: int = 0) -> Iterator[Row]:
-    """Yield the rows of ``file`` from ``offset`` on, before which it has ``line`` lines; ``file`` stands there.
+    """Yield the rows of ``file``, which must be positioned at ``offset``, after ``line`` lines.
 
     A line ends with CR, LF or both. Raises UnreadableFileError (L001, L004).
     """

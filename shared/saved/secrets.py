@@ -1,4 +1,4 @@
-"""Secret files. What is in them goes into no sentence and no log."""
+"""Reads secret files. Their contents never appear in messages or logs."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""What a spreadsheet leaves in a cell in place of its value."""
+"""Detects the error values that a spreadsheet leaves in place of a cell's value."""
 
 import re
 from typing import Final
@@ -7,7 +7,7 @@ SPOILT: Final = re.compile(r"[0-9](?:[.,][0-9]+)?E\+[0-9]+|#(?:N/A|GETTING_DATA|
 """A long number cut short, a formula's error (``Err:502`` in LibreOffice), or a column that is too narrow."""
 
 NO_RESULT: Final = "#VALUE!"
-"""Stands for a formula that was saved without its result, and for an error that ``SPOILT`` does not know."""
+"""Placeholder for a formula saved without its result, or an error that ``CELL_ERROR`` does not match."""
 
 MERGED: Final = "#MERGED!"
 """Stands for a cell that is merged with the one to its left: the value may belong to either column."""

@@ -1,4 +1,4 @@
-"""A table that a person hands over, whichever way a program has saved it: text of any usual form, or a workbook."""
+"""Opens an uploaded table in any common format: delimited text or a workbook."""
 
 import itertools
 import re
@@ -16,7 +16,7 @@ from shared.saved.rows import Form, Row, UnreadableFileError, detect_code_page, 
 from shared.saved.workbooks import Sheet, is_workbook, sheets_of
 
 MOST_ABOVE: Final = 50
-"""Rows among which the headings are looked for: titles, days and names of reports stand above them."""
+"""Rows to search for the headings, because titles, dates and report names may come first."""
 
 _MAX_NAMED_COLUMNS: Final = 30
 _MAX_HEADING_CHARACTERS: Final = 40
@@ -46,7 +46,7 @@ class Written:
 
 
 class Table:
-    """A table whose headings were found. Rows that say nothing, and notes below the data, are no rows of it."""
+    """A table whose headings were found. Blank rows and footnotes are skipped."""
 
     def __init__(self, row: Row, found: Found, headings: Headings) -> None:
         self.line: Final = row.line
@@ -85,7 +85,7 @@ class Table:
         return ", ".join(names) + (f" and {more} more" if more else "")
 
     def _mended(self, cells: list[str]) -> list[str] | None:
-        """Return a row as it was before a spreadsheet saved it; None for one that is not of the table."""
+        """Restore a row's width after a spreadsheet changed it. Return None for a blank row or a footnote."""
         filled = [cell for cell in cells if cell and not cell.isspace()]
         if not filled or (len(filled) <= _FEW and _is_note(filled)):
             return None
@@ -141,9 +141,9 @@ def _pad(cells: list[str], width: int) -> list[str]:
 
 
 def open_table(file: BinaryIO, headings: Headings, form: Form) -> Table:
-    """Find the table in a file that is open at its start; ``form``: how a program that knows us would write it.
+    """Find the table in a file that is open at its start. ``form`` is the expected text format.
 
-    Raises UnreadableFileError, which names what is missing; OSError goes through.
+    Raises UnreadableFileError naming what is missing; OSError propagates.
     """
     if file.seek(0, SEEK_END) > MOST_BYTES:
         raise UnreadableFileError(LmsCode.L008, 1)
@@ -193,7 +193,7 @@ def _refuse_near_miss(number: int, sheet: Sheet, headings: Headings) -> None:
 
 
 class _Search:
-    """Looks for the headings, and remembers what came nearest."""
+    """Searches for the heading row, and remembers the closest match."""
 
     def __init__(self, headings: Headings) -> None:
         self._headings = headings
@@ -201,7 +201,7 @@ class _Search:
         self._error: UnreadableFileError | None = None
 
     def among(self, rows: Iterator[Row]) -> tuple[Row, Found] | None:
-        """Return the row of headings and what it says, None when there is none."""
+        """Return the heading row and its match, or None."""
         try:
             for row in itertools.islice(rows, MOST_ABOVE):
                 found = self._headings.find(row.cells)
@@ -229,7 +229,7 @@ class _Search:
 
 
 def _is_note(filled: Sequence[str]) -> bool:
-    """Tell whether filled cells say a total, or who made a report and when, and nothing of ours."""
+    """Return whether the cells are only a total or a report footer."""
     first = filled[0].strip()
     if _SUM.fullmatch(first):
         return all(_FIGURE.fullmatch(cell) for cell in filled[1:])

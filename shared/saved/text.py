@@ -1,22 +1,22 @@
-"""The text of a small file, whichever of the usual encodings a program saved it in."""
+"""Reads a small text file in any common encoding."""
 
 import codecs
 from pathlib import Path
 from typing import Final
 
 MARKS: Final = {codecs.BOM_UTF8: "utf-8", codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
-"""What a file may begin with to tell its encoding. PowerShell's ``>`` writes UTF-16."""
+"""Byte order marks and their encodings. PowerShell's ``>`` writes UTF-16."""
 
 
 class NotTextError(ValueError):
-    """Bytes are no text. It says nothing of them: they may be secret."""
+    """The bytes are not text. The message does not quote them, as they may be secret."""
 
     def __init__(self) -> None:
         super().__init__("not text")
 
 
 def text_of(raw: bytes) -> str:
-    """Return what bytes say: by their mark, else as UTF-8, else as Windows-1252. Raises NotTextError."""
+    """Decode by the byte order mark, else as UTF-8, else as Windows-1252. Raises NotTextError."""
     mark = next((mark for mark in MARKS if raw.startswith(mark)), b"")
     for encoding in (MARKS[mark],) if mark else ("utf-8", "windows-1252"):
         try:

@@ -1,4 +1,4 @@
-"""Texts as word processors and macOS write them: the same to a reader, and other characters to a program."""
+"""Normalises the look-alike characters that word processors and macOS produce."""
 
 from typing import Final
 from unicodedata import normalize
@@ -12,5 +12,5 @@ _PLAIN: Final = str.maketrans(
 
 
 def plain(text: str) -> str:
-    """Return a text with plain apostrophes, hyphens and blanks, and each accent with its letter."""
+    """Replace typographic quotes, hyphens and spaces with ASCII ones, and compose accents (NFC)."""
     return text if text.isascii() else normalize("NFC", text.translate(_PLAIN)).strip()

@@ -18,7 +18,7 @@ from shared.saved.xlsx.package import Package
 from shared.saved.xlsx.values import ValueConverter
 
 MOST_BYTES: Final = 32 * 1024 * 1024
-"""Of a file."""
+"""The maximum file size."""
 MOST_UNPACKED: Final = 256 * 1024 * 1024
 """Bytes of the parts that are read."""
 MAX_TEXT_BYTES: Final = 128 * 1024 * 1024
@@ -29,7 +29,7 @@ _CACHE_WORKBOOKS: Final = 16
 _BLOCK_BYTES: Final = 64 * 1024
 _ZIP: Final = b"PK\x03\x04"
 _OLD: Final = b"\xd0\xcf\x11\xe0"
-"""How workbooks begin: those of today, and old or locked ones."""
+"""File signatures: current workbooks, and legacy or password-protected ones."""
 _DAMAGED: Final = (zipfile.BadZipFile, zlib.error, ExpatError, RuntimeError, EOFError, ValueError, LookupError, OSError)
 """Raised for bad content. OSError is no disk fault here: the file is in memory by then."""
 
@@ -89,7 +89,7 @@ _reading: Final = threading.Lock()
 
 
 def sheets_of(file: BinaryIO) -> tuple[Sheet, ...]:
-    """Return the sheets that people see. Raises UnreadableFileError (L007, L008); OSError goes through."""
+    """Return the visible sheets. Raises UnreadableFileError (L007, L008); OSError propagates."""
     identity = _identify(file)
     if sheets := _cache.get(identity):  # without waiting for another workbook to be unpacked
         return sheets

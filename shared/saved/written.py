@@ -1,4 +1,4 @@
-"""YAML as people write it: everything is the text that it is written in, and each setting knows its line."""
+"""Reads hand-written YAML, keeping scalars as text and tracking each setting's line."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
@@ -7,11 +7,11 @@ from typing import Any, Final
 import yaml
 
 Place = tuple[int | str, ...]
-"""The way to a setting: keys, and numbers in lists."""
+"""The path to a setting: keys and list indexes."""
 
 
 class NoYamlError(ValueError):
-    """A text is no YAML. It says where and why, without a word of the text's: it may be secret."""
+    """The text is not valid YAML. The message gives the location but no content, which may be secret."""
 
     def __init__(self, text: str, line: int) -> None:
         super().__init__(text)
@@ -21,7 +21,7 @@ class NoYamlError(ValueError):
 
 
 class Lines:
-    """The line on which each setting of a file stands; one that is missing stands where its section begins."""
+    """Maps each setting to its line. A missing setting maps to the start of its section."""
 
     def __init__(self, found: Iterable[tuple[Place, int]] = ()) -> None:
         self._found = dict(found)
@@ -35,7 +35,7 @@ class Lines:
 
 @dataclass(frozen=True, slots=True)
 class Repeated:
-    """A key that stands twice in one section, so that nobody can say what is meant."""
+    """A key that appears twice in one section."""
 
     place: Place
     first: int
@@ -55,7 +55,7 @@ class Repeated:
 
 
 class Written:
-    """What a text says."""
+    """A parsed YAML document."""
 
     def __init__(self, loader: yaml.SafeLoader | yaml.BaseLoader) -> None:
         self._node = loader.get_single_node()
@@ -64,15 +64,15 @@ class Written:
         self.said: Any = loader.construct_document(self._node) if self._node else None
 
     def lines(self) -> Lines:
-        """Return where everything stands."""
+        """Return the line of each setting."""
         return Lines(_lines((), self._node, set()) if self._node else ())
 
 
 class _AsWritten(yaml.SafeLoader):
-    """Knows text, and places where nothing stands.
+    """A loader that resolves only strings and nulls.
 
-    YAML 1.1 would read the VPD 012 as ten, the cut-off 18:00 as 1080 and the certification NO as false. What is to be
-    a number or a yes is made one by the schema.
+    YAML 1.1 would read the VPD 012 as 10, the cut-off 18:00 as 1080 and the certification NO as false. The schema
+    converts numbers and booleans instead.
     """
 
     yaml_implicit_resolvers = {  # noqa: RUF012 - PyYAML's own class attribute
@@ -82,7 +82,7 @@ class _AsWritten(yaml.SafeLoader):
 
 
 def read_yaml(text: str, *, blanks: bool = False) -> Written:
-    """Return what a text says. ``blanks``: where nothing stands, a text is meant that is empty. Raises NoYamlError."""
+    """Parse YAML. With ``blanks``, an empty value is an empty string instead of None. Raises InvalidYamlError."""
     try:
         return Written((yaml.BaseLoader if blanks else _AsWritten)(text))
     except yaml.reader.ReaderError as error:

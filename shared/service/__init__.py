@@ -1,1 +1,1 @@
-"""How a service is made and runs: its parts, its loops, its HTTP face, its settings."""
+"""The service framework: components, loops, HTTP routes and settings."""

@@ -1,4 +1,4 @@
-"""A service at work: its parts are built anew, in the same process, when the settings they are built from change."""
+"""Rebuilds a running service's component, in the same process, when its settings change."""
 
 import asyncio
 import signal
@@ -17,16 +17,16 @@ from shared.settings.follower import Follower
 from shared.transient import code_of, is_transient
 
 PAUSE: Final = 0.2
-"""Seconds before the database is asked again whether the settings are current, when it did not answer."""
+"""The delay before checking the settings again after a database error."""
 
 Show = Callable[[Component, Loops], None]
-"""Puts the HTTP face of what was built in place of the former."""
+"""Replaces the HTTP routes with those of a rebuilt component."""
 
 log = structlog.get_logger(__name__)
 
 
 class AtWork:
-    """Runs what a service is made of under the settings in force."""
+    """Runs a service's component with the active settings, and rebuilds it when they change."""
 
     def __init__(self, build: Build, context: Context, follower: Follower, every: float, show: Show) -> None:
         self._build = build
@@ -38,7 +38,7 @@ class AtWork:
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
-        """Work until left. Raises ConfigurationError when nothing can be built from the settings."""
+        """Run until the context exits. Raises ConfigurationError if the component cannot be built."""
         self._change_over()
         task = asyncio.create_task(self._follow(), name="settings")
         try:
@@ -48,7 +48,7 @@ class AtWork:
             await asyncio.gather(task, return_exceptions=True)
 
     def wake(self) -> None:
-        """Let jobs look for work: somebody asked for something that may be work for them."""
+        """Wake the background tasks, because a request may have created work for them."""
         if self._loops is not None:
             self._loops.wake()
 
@@ -61,20 +61,20 @@ class AtWork:
                         await self._follower.changed()
         except Exception:
             log.exception("loop ended", job="settings")
-            signal.raise_signal(signal.SIGTERM)  # as for any other loop: a half-dead service helps nobody
+            signal.raise_signal(signal.SIGTERM)  # as for any other loop: exit rather than run half-dead
             raise
 
     def _changes_over(self) -> bool:
         try:
             self._change_over()
         except ConfigurationError as error:
-            # Each trust's part was examined before; this is about what all have in common, such as the console's.
+            # Each trust's section was already validated; this error is in shared settings, such as the console's.
             log.error("settings not taken up", code=error.code)  # noqa: TRY400 - the sentence stands in the settings' faults
             return False
         return True
 
     def _change_over(self) -> None:
-        """Build everything anew. What was built before goes on until the caller ends it."""
+        """Rebuild the component. The previous one keeps running until the caller stops it."""
         config = self._follower.config
         component = self._build(replace(self._context, config=config))
         figures = measuring(component, self._context.broker, config.trusts)
@@ -85,7 +85,7 @@ class AtWork:
         self._show(component, self._loops)
 
     async def _current(self) -> None:
-        """Return when the settings are current; when they are not, whoever waits here is about to be replaced."""
+        """Wait until the settings are current. If they are stale, the waiting consumer is about to be replaced."""
         while True:
             try:
                 if await self._follower.is_current():

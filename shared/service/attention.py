@@ -1,4 +1,4 @@
-"""What of a service needs somebody, and the routes that say it; never who it is about."""
+"""A service's issues that need attention, and the routes that list them. They never identify a person."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import asdict
@@ -15,7 +15,7 @@ from shared.service.routing import Vpd, handle
 
 
 async def matters_of(component: Component, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:
-    """Return what of a service needs somebody, late steps of its nights included."""
+    """Return a service's issues, including late scheduled steps."""
     async with component.work.reading() as connection:
         found = await component.attention(connection, trusts, now)
     served = {trust.vpd for trust in trusts}
@@ -25,7 +25,7 @@ async def matters_of(component: Component, trusts: Sequence[TrustConfig], now: d
 
 
 def make_attention_router(component: Component, trusts: Callable[[], Sequence[TrustConfig]]) -> APIRouter:
-    """Return the routes. ``trusts``: those that are served now."""
+    """Return the issue routes. ``trusts`` returns the trusts currently served."""
     router = APIRouter(tags=["attention"])
 
     async def collect_issues(selected: Sequence[TrustConfig]) -> list[Json]:

@@ -1,4 +1,4 @@
-"""What a service is made of, and what it is made from: the terms in which every ``main.py`` wires its parts."""
+"""The types with which each ``main.py`` wires a service: its dependencies and its parts."""
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -26,7 +26,7 @@ from shared.retelling.retelling import Retelling
 
 
 async def _nothing() -> None:
-    """There is nothing to let go of."""
+    """Do nothing: there are no resources to release."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,13 +45,13 @@ class Context:
     settle_seconds: float = 0.0
     claim_seconds: float = 15.0
     every_record: bool = False
-    """Each record travels by itself, also one that is known."""
+    """Send every record as its own message, even one that is already known."""
     lanes: int = 1
-    """Batches that each busy consumer has in hand at once."""
+    """Batches in flight per busy consumer."""
     api_token: str = ""
-    """The token that services show each other."""
+    """The token with which services authenticate to each other."""
     faults: Callable[[], Mapping[str, Sequence[str]]] = dict
-    """What is wrong with settings, which keeps the former ones in force: by trust."""
+    """Settings errors by trust, which leave the previous settings active."""
     removals: Callable[[], Mapping[str, datetime]] = dict
     """When trusts were removed from the settings."""
     peers: Callable[[str], httpx2.AsyncClient] | None = None
@@ -65,18 +65,18 @@ class Job:
     name: str
     run: Callable[[], Awaitable[int]]
     waiting: Callable[[], Mapping[str, str]] = dict
-    """Which of many things the work is about wait, and the code why. The service is ready all the same."""
+    """Returns the blocked parts of the work, with reason codes. They do not affect readiness."""
     prompt: bool = False
-    """Whether it looks for work as soon as a consumer, another job or a request to its service has done something."""
+    """Whether it polls as soon as a consumer, another task or a request has done something."""
     seldom: bool = False
-    """Whether it looks less often than others: for what only time brings, and nobody waits for."""
+    """Whether it polls less often: for time-driven work that is not urgent."""
 
 
 Attention = Callable[[AsyncConnection, Sequence[TrustConfig], datetime], Awaitable[Sequence[Matter]]]
-"""Says what of a service needs somebody at that moment, for all of these trusts."""
+"""Returns a service's issues for these trusts at the given time."""
 
 Figures = Callable[[AsyncConnection, Sequence[TrustConfig], datetime], Awaitable[Reading]]
-"""Reads further figures of these trusts for ``/metrics``."""
+"""Reads additional metrics for these trusts."""
 
 
 async def _no_matters(*_: object) -> Sequence[Matter]:
@@ -96,16 +96,16 @@ class Component:
     consumers: tuple[Consumer, ...] = ()
     jobs: tuple[Job, ...] = ()
     on_demand: tuple[Job, ...] = ()
-    """Work that is done when asked for, not by the clock: the one-shot mode asks."""
+    """Tasks that run on request instead of on a schedule, as in one-shot mode."""
     nights: Nights | None = None
-    """The steps of its nights; running them is one of the jobs."""
+    """The scheduler of its nightly steps, which runs as one of the tasks."""
     retelling: Retelling | None = None
-    """What it tells again after the broker has forgotten it; doing so is one of the jobs."""
+    """Republishes its state after the broker has lost messages; runs as one of the tasks."""
     attention: Attention = _no_matters
     figures: Figures = _no_figures
     build_router: Callable[[], APIRouter] = APIRouter
     leave: Callable[[], Awaitable[None]] = _nothing
-    """Lets go of what its jobs still hold between two runs, once they are not run any more."""
+    """Releases the resources that tasks hold between runs, after they have stopped."""
     guard: Callable[..., Any] | None = None
     """A FastAPI dependency that decides who may use the router, in place of the check of the one token."""
     record_audit: Callable[[AuditEntry], Awaitable[None]] | None = None
@@ -113,7 +113,7 @@ class Component:
     sender_routes: frozenset[tuple[str, str]] = frozenset()
     """Method and path of the routes that a trust's sender token opens, and that the public port serves."""
     pages: ASGIApp | None = None
-    """Pages for people, below the router; they see to themselves who may see them."""
+    """Web pages, mounted below the router. They do their own authorisation."""
 
     @cached_property
     def router(self) -> APIRouter:
@@ -122,7 +122,7 @@ class Component:
 
 
 class Build(Protocol):
-    """What each service's ``main.py`` offers."""
+    """The factory that each service's ``main.py`` provides."""
 
     def __call__(self, context: Context) -> Component:
         """Wire the service."""

@@ -1,4 +1,4 @@
-"""The consumers and background jobs of a service, running."""
+"""Runs a service's consumers and background tasks."""
 
 import asyncio
 import signal
@@ -15,22 +15,22 @@ from shared.service.component import Component, Job
 from shared.transient import code_of, is_transient, said_of
 
 PATIENCE: Final = 5.0
-"""Seconds for which the work in hand may go on when loops are to end: what is cut off has to be done again."""
+"""How long in-flight work may continue at shutdown. Interrupted work has to be repeated."""
 
 ABOUT_TRUSTS: Final = (".records", ".bundles", ".events")
-"""Endings of the names of queues whose messages are handled by the settings of the trust they are about."""
+"""Suffixes of the queues whose messages are handled with their trust's settings."""
 
 GLANCE: Final = 0.02
-"""Seconds between two looks at whether it has ended."""
+"""The interval between checks that the loops have stopped."""
 
 IDLE_SHARE: Final = 10
-"""A prompt job that finds nothing to do is not looked at again before so many times the time it took."""
+"""A prompt task that finds no work waits at least this multiple of its run time before polling again."""
 
 IDLE_MOST: Final = 0.2
-"""Seconds that this is at most: on a busy machine everything takes long."""
+"""The cap on that wait, because everything is slow on a busy machine."""
 
 SELDOM: Final = 5
-"""How many times as long a job that looks seldom rests as others do."""
+"""The interval multiplier for tasks that poll infrequently."""
 
 Current = Callable[[], Awaitable[None]]
 
@@ -38,7 +38,7 @@ log = structlog.get_logger(__name__)
 
 
 class Loops:
-    """The running consumers and jobs of a component."""
+    """The running consumers and background tasks of a component."""
 
     def __init__(
         self,
@@ -47,9 +47,9 @@ class Loops:
         current: Callable[[], Awaitable[None]] | None = None,
         known: Container[str] | None = None,
     ) -> None:
-        """``current``: returns when the settings are in force that whatever has just come may rest on.
+        """Create the loops. ``current`` waits until the settings that a new message may depend on are active.
 
-        ``known``: the trusts of which there are settings; None: any.
+        ``known`` holds the configured trusts; None accepts any.
         """
         self._known = known
         self._component = component
@@ -65,14 +65,14 @@ class Loops:
 
     @property
     def progress(self) -> Iterator[Progress]:
-        """Signs of life of every loop."""
+        """The liveness state of every loop."""
         for consumer in self._component.consumers:
             yield from consumer.lanes
         yield from self._jobs.values()
 
     @property
     def in_hand(self) -> dict[str, int]:
-        """When the oldest message in hand was first made, by queue; 0 where there is none."""
+        """The creation time of the oldest in-flight message, by queue; 0 if there is none."""
         return {
             consumer.queue: min((lane.oldest for lane in consumer.lanes if lane.oldest), default=0)
             for consumer in self._component.consumers
@@ -80,17 +80,17 @@ class Loops:
 
     @property
     def waits(self) -> dict[str, str]:
-        """What of a job's work waits, as ``collect 999/esr``, and the code why, while the job itself goes on."""
+        """Blocked parts of running tasks, such as ``collect 999/esr``, with the reason code."""
         return {f"{job.name} {what}": code for job in self._all for what, code in job.waiting().items()}
 
     @property
     def ended(self) -> list[str]:
-        """Loops that stopped although nobody told them to."""
+        """Loops that stopped unexpectedly."""
         return [task.get_name() for task in self._tasks if task.done()]
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
-        """Run every loop until left."""
+        """Run every loop until the context exits."""
         for consumer in self._component.consumers:
             consumer.after = self.wake
             consumer.before = self._go_on
@@ -105,7 +105,7 @@ class Loops:
             await self._end()
 
     async def _end(self) -> None:
-        """End every loop, and let go of what they held; at once when this is cancelled."""
+        """Stop every loop and release its resources; immediately if cancelled."""
         try:
             await self._end_loops()
         finally:
@@ -115,14 +115,14 @@ class Loops:
             await self._leave()
 
     async def _end_loops(self) -> None:
-        """End every loop: at once where it waits for work, else when what it has in hand is done, or takes too long."""
+        """Cancel idle loops immediately, and busy ones when they finish or the grace period ends."""
         self._ending = True
         until = time.monotonic() + PATIENCE
         told = set[asyncio.Task[None]]()
         while left := {task for task in self._tasks if not task.done()}:
             late = time.monotonic() > until
             for task in left:
-                # Told twice, it might leave a channel open, and the broker would go on sending there.
+                # Cancelling twice could leave a channel open, and the broker would keep delivering to it.
                 if late or (task not in told and not any(one.busy for one in self._loops[task])):
                     task.cancel()
                     told.add(task)
@@ -138,7 +138,7 @@ class Loops:
             log.warning("not let go", code=code_of(error))
 
     async def _go_on(self) -> None:
-        """Return when a consumer may handle what it was given; at the end it may not, and gives it back."""
+        """Wait until a consumer may handle its batch. At shutdown, block so that the batch is returned."""
         if self._current is not None and not self._ending:
             await self._current()
         if self._ending:
@@ -150,7 +150,7 @@ class Loops:
                 await loop()
             except Exception:
                 log.exception("loop ended", job=name)
-                # Whoever supervises the process starts it again; a half-dead service helps nobody.
+                # Exit so that the supervisor restarts the process, instead of running with a dead loop.
                 signal.raise_signal(signal.SIGTERM)
                 raise
 
@@ -179,7 +179,7 @@ class Loops:
                 await self._pause(job, done, time.monotonic() - since)
 
     async def _pause(self, job: Job, done: int, took: float) -> None:
-        """Wait until looking for work again is worth it: not at all after work, else until something happens."""
+        """Wait before the next poll: not at all after work, otherwise until woken or the interval passes."""
         if done:
             self.wake()
             await asyncio.sleep(0)
@@ -194,6 +194,6 @@ class Loops:
             await asyncio.sleep(self._every * (SELDOM if job.seldom else 1))
 
     def wake(self) -> None:
-        """Tell prompt jobs that something was done, which may be work for them."""
+        """Wake the prompt tasks, because there may be new work for them."""
         for wake in self._wakes.values():
             wake.set()

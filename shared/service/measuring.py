@@ -1,4 +1,4 @@
-"""Reads a service's figures now and then: whoever asks for ``/metrics`` never waits for the database."""
+"""Collects a service's metrics periodically, so that a ``/metrics`` scrape never waits for the database."""
 
 import asyncio
 import time
@@ -17,16 +17,16 @@ from shared.transient import code_of, is_transient
 JOB: Final = "figures"
 
 EVERY: Final = 60.0
-"""Seconds between two readings."""
+"""Seconds between collections."""
 
 PATIENCE: Final = 20.0
-"""Seconds that one kind of figures may take. A database that is busy has better things to do."""
+"""The time limit for each kind of metric, to avoid adding load to a busy database."""
 
 log = structlog.get_logger(__name__)
 
 
 class Measuring:
-    """Measures one service: what needs somebody, its outbox and the queues it consumes."""
+    """Collects one service's metrics: issues, outbox and consumed queues."""
 
     def __init__(self, component: Component, broker: Broker, trusts: Sequence[TrustConfig]) -> None:
         self._component = component
@@ -44,7 +44,7 @@ class Measuring:
         }
 
     async def run(self) -> int:
-        """Read every kind of figures when it is time to. One that fails keeps its last values, and hides no other."""
+        """Collect every kind of metric when due. A kind that fails keeps its last values and does not block others."""
         if time.monotonic() < self._next:
             return 0
         for kind, read in self._kinds.items():
@@ -84,5 +84,5 @@ class Measuring:
 
 
 def measuring(component: Component, broker: Broker, trusts: Sequence[TrustConfig]) -> Job:
-    """Return the job that measures a service."""
+    """Return the background task that collects a service's metrics."""
     return Job(JOB, Measuring(component, broker, trusts).run)

@@ -1,4 +1,4 @@
-"""How a service runs: its consumers, its background jobs and its HTTP face in one process."""
+"""Runs a service's consumers, background tasks and HTTP server in one process."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -33,16 +33,16 @@ from shared.tracing.tracer import TRACER
 from shared.transient import code_of, is_transient, reason, sqlstate
 
 START_SECONDS: Final = 120
-"""How long a service waits at start-up for its database and broker before it gives up and is started again."""
+"""How long a service waits at start-up for its database and broker before exiting to be restarted."""
 
 LANES: Final = 2
-"""Batches that each busy consumer has in hand at once: one is decided while the other waits for database and broker."""
+"""Batches in flight per busy consumer: one is processed while the other waits for the database and broker."""
 
 log = structlog.get_logger(__name__)
 
 
 def serve(name: str, build: Build) -> None:
-    """Run a service until it is told to stop. Exits with a sentence when settings are wrong."""
+    """Run a service until it is stopped. Exits with a message if the settings are invalid."""
     try:
         settings = load_settings()
         configure_logging(name, settings.log_level)
@@ -59,9 +59,9 @@ def serve(name: str, build: Build) -> None:
 
 
 def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig | None = None) -> FastAPI:
-    """Return the service as an application: starting it starts consumers and jobs, stopping it ends them.
+    """Return the service as an application whose lifespan starts and stops its consumers and tasks.
 
-    It follows ``bridge.yaml``, or works by ``config`` for ever.
+    It reloads ``bridge.yaml`` on change, unless a fixed ``config`` is given.
     """
     engine = make_engine(settings.database_url, name=f"esrbridge-{name}")
     broker = RabbitBroker(settings.broker_url)
@@ -86,7 +86,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
     )
 
     def show(component: Component, loops: Loops) -> None:
-        """Put the routes of what was built in place of the former. Requests under way keep theirs."""
+        """Replace the routes with those of the rebuilt component. In-flight requests keep the old ones."""
         face = make_face(context, component, loops, follower, settings.api_token)
         app.router.routes = face.routes
         app.state.is_public = create_public_filter(component, face.routes)
@@ -120,7 +120,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
 
 
 async def _explain(_: Request, error: Exception) -> Response:
-    """Tell the caller what is down, or that a value of theirs cannot be stored. Anything else is our own failure."""
+    """Return 503 for an unavailable dependency or 422 for an unstorable value. Re-raise anything else."""
     if is_transient(error):
         what = "disk is full or" if isinstance(error, StorageUnavailableError) else "database or the broker is"
         return JSONResponse({"detail": f"the {what} away; try again later", "code": code_of(error)}, 503)
@@ -130,7 +130,7 @@ async def _explain(_: Request, error: Exception) -> Response:
 
 
 async def _wait_for_backends(context: Context) -> None:
-    """Wait until database and broker answer, so that a slow neighbour is not a crash."""
+    """Wait for the database and broker, so that a slow dependency does not crash the service."""
     deadline = asyncio.get_running_loop().time() + START_SECONDS
     while True:
         try:
@@ -138,7 +138,7 @@ async def _wait_for_backends(context: Context) -> None:
                 await connection.execute(text("SELECT 1"))
             await context.broker.start()
         except Exception as error:
-            # A wrong login is told at once: whoever starts a service for the first time is still looking.
+            # Fail fast on bad credentials, while the person starting the service is still watching.
             hopeless = reason(error) in {None, DatabaseRefusedError}
             if hopeless or asyncio.get_running_loop().time() > deadline:
                 log.exception("cannot start", code=_first_cause(error))
@@ -150,7 +150,7 @@ async def _wait_for_backends(context: Context) -> None:
 
 
 def _first_cause(error: BaseException) -> str:
-    """Name the class of what began it: "DBAPIError" tells an operator nothing, "InvalidPasswordError" does."""
+    """Return the root cause's class name: "InvalidPasswordError" helps an operator, "DBAPIError" does not."""
     if find_verification_error(error):
         return describe_failure(error)
     while error.__cause__ is not None:

@@ -1,4 +1,4 @@
-"""The HTTP routes every service has, and who may use the others."""
+"""The HTTP routes common to every service, and authentication for the rest."""
 
 import asyncio
 from collections import Counter
@@ -26,22 +26,22 @@ from shared.transient import code_of
 
 
 class Waking:
-    """Calls ``wake`` after each request that may have changed something: it may be work for a job."""
+    """Middleware that calls ``wake`` after each mutating request, which may have created background work."""
 
     def __init__(self, app: ASGIApp, wake: Callable[[], None]) -> None:
         self._app = app
         self._wake = wake
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer a request."""
+        """Handle a request."""
         await self._app(scope, receive, send)
         if scope["type"] == "http" and scope["method"] not in {"GET", "HEAD"}:
             self._wake()
 
 
 def make_face(context: Context, component: Component, loops: Loops, follower: Follower, token: str) -> FastAPI:
-    """Return everything a service answers over HTTP. Only its routes are used: they are put into the application."""
-    # A page of documentation loads scripts of another host, which have no business beside pages people sign in to.
+    """Return an app with all of a service's routes. Only the routes are used; they are copied into the real app."""
+    # The API docs load third-party scripts, which must not share an origin with signed-in pages.
     docs, redoc = ("/docs", "/redoc") if component.pages is None else (None, None)
     face = FastAPI(title=f"ESR Bridge: {component.name}", docs_url=docs, redoc_url=redoc)
     face.include_router(health_routes(component.name, context, loops, follower))
@@ -67,7 +67,7 @@ def create_api_router(component: Component, reader: Reader, trusts: Callable[[],
 
 
 def health_routes(name: str, context: Context, loops: Loops, follower: Follower) -> APIRouter:
-    """Return health and metrics; they need no token and tell nothing personal."""
+    """Return the health and metrics routes, which need no token and expose no personal data."""
     router = APIRouter()
 
     @handle(router, common.GET_LIVENESS)
@@ -122,7 +122,7 @@ def health_routes(name: str, context: Context, loops: Loops, follower: Follower)
 
 
 async def _database(context: Context) -> dict[str, str]:
-    """Return the code why the database does not answer; nothing when it does."""
+    """Return the error code if the database is unavailable, otherwise an empty dict."""
     try:
         async with asyncio.timeout(5), context.work.reading() as connection:
             await connection.execute(text("SELECT 1"))

@@ -43,17 +43,17 @@ class Settings(BaseSettings):
     """The services' shared token, which opens every route for every trust; empty means that there is none."""
     log_level: Annotated[str, StringConstraints(pattern=r"^(DEBUG|INFO|WARNING|ERROR)$")] = "INFO"
     scan_seconds: float = Field(default=2.0, gt=0)
-    """How often folders are looked at and background jobs run."""
+    """How often to poll folders and run background tasks."""
     settle_seconds: float = Field(default=2.0, ge=0)
-    """How long a file must have stood unchanged before it is taken."""
+    """How long a file must be unchanged before it is processed."""
     claim_seconds: float = Field(default=15.0, gt=0)
-    """How long a replica keeps a file it is splitting without a sign of life."""
+    """How long a replica's lease on a file that it is splitting lasts without renewal."""
     every_record: bool = False
-    """Sends also those records of a full file to ``esr.records`` that say nothing new: for others who read there."""
+    """Also publishes a full file's unchanged records to ``esr.records``, for other consumers."""
     tracing: float = Field(default=0.0, ge=0, le=1)
-    """Which share of traces to keep; see ``shared.tracing``."""
+    """The fraction of traces to sample; see ``shared.tracing``."""
     now: datetime | None = None
-    """Stops the business clock at this moment (UK local time): for tests and rehearsals only."""
+    """Freezes the business clock at this time (UK local time): for tests and rehearsals only."""
 
     @model_validator(mode="after")
     def _ports_differ(self) -> Self:
@@ -76,7 +76,7 @@ def load_settings() -> Settings:
 
 
 def _from_files(folder: Path) -> dict[str, Any]:
-    """Return what secret files say of settings that the environment is silent on."""
+    """Read the settings that the environment does not set from secret files."""
     files = {path.name.lower(): path for path in folder.iterdir() if path.is_file()} if folder.is_dir() else {}
     said = {name.lower() for name in os.environ}
     names = {f"esrbridge_{field}": field for field in Settings.model_fields}

@@ -1,4 +1,4 @@
-"""What a process says before it starts, when its files hold nothing to work by."""
+"""Stops a process at start-up if it has no usable configuration."""
 
 import asyncio
 
@@ -12,10 +12,10 @@ from shared.transient import is_transient
 
 
 def refuse_the_hopeless(settings: Settings) -> None:
-    """Return if some trust can be worked for. Raises ConfigurationError with all that is wrong.
+    """Raise ConfigurationError listing all errors unless at least one trust can be served.
 
-    What was in force before is good enough. A database that does not answer is not waited for: whoever starts a service
-    with files that cannot be used is still looking.
+    A previously stored configuration is enough. An unavailable database is not waited for, so that the operator who
+    starts a service with invalid files sees the error at once.
     """
     parts = parts_of(read_settings(settings.config))
     if any(part.said is not None and part.name != CONSOLE for part in parts.parts):

@@ -1,8 +1,8 @@
-"""A process's view of the settings: what it works by, and whether that is still in force.
+"""Provides a process's active configuration and detects when it changes.
 
-Whichever process first sees a change of the files enters it into the database, to come into force a few seconds later.
-All look there more often than that, so they change over at one moment, wherever their files lag behind. And whoever
-takes messages asks before each batch: so what a sender did under newer settings is never handled under older ones.
+The first process to see a file change stores it in the database, to become active a few seconds later. All processes
+poll more often than that, so they switch together even if their files lag. Consumers also check before each batch, so a
+message sent under a newer configuration is never handled under an older one.
 """
 
 import asyncio
@@ -27,27 +27,27 @@ log = structlog.get_logger(__name__)
 
 
 class Follower(Protocol):
-    """Where a process has its settings from."""
+    """The source of a process's configuration."""
 
     fixed: bool
-    """Whether they never change."""
+    """Whether the configuration never changes."""
 
     config: BridgeConfig
     faults: Mapping[str, Sequence[str]]
-    """What is wrong with what the files say now, by part: a trust's VPD, ``console``, or ``files``."""
+    """Validation errors in the current files, by part: a trust's VPD, ``console`` or ``files``."""
     removals: Mapping[str, datetime]
     """When each trust was removed that has neither returned nor been purged."""
 
     async def begin(self) -> None:
-        """Take up what is in force. Raises ConfigurationError when there is nothing to work by."""
+        """Load the active configuration. Raises ConfigurationError if there is none."""
         ...
 
     async def is_current(self) -> bool:
-        """Ask whether ``config`` is what is in force."""
+        """Return whether ``config`` is still the active configuration."""
         ...
 
     async def changed(self) -> None:
-        """Wait until other settings, or another secret, are to be worked by; ``config`` then has them."""
+        """Wait until the configuration or a secret changes, and update ``config``."""
         ...
 
 
@@ -62,10 +62,10 @@ class Fixed:
         self.removals: Mapping[str, datetime] = {}
 
     async def begin(self) -> None:
-        """There is nothing to take up."""
+        """Do nothing: there is nothing to load."""
 
     async def is_current(self) -> bool:
-        """They always are."""
+        """Return True: the configuration never changes."""
         return True
 
     async def changed(self) -> None:
@@ -74,18 +74,18 @@ class Fixed:
 
 
 class FileFollower:
-    """Follows ``bridge.yaml`` and what it names."""
+    """Watches ``bridge.yaml`` and the files that it references."""
 
     fixed = False
 
     def __init__(self, path: Path, engine: AsyncEngine, every: float) -> None:
-        """``every``: seconds between two looks."""
+        """Create a source that polls every ``poll_seconds``."""
         self.config = BridgeConfig()
         self.faults: Mapping[str, Sequence[str]] = {}
         self.removals: Mapping[str, datetime] = {}
         self._path = path
         self._engine = engine
-        self._asking = engine.execution_options(isolation_level="AUTOCOMMIT")  # one way there and back
+        self._asking = engine.execution_options(isolation_level="AUTOCOMMIT")  # one round trip
         self._every = every
         self._synchroniser = ConfigSynchroniser(engine, every)
         self._revision = 0
@@ -97,7 +97,7 @@ class FileFollower:
         self._hurry = asyncio.Event()
 
     async def begin(self) -> None:
-        """Enter what the files say, and take up what is in force."""
+        """Store the files' configuration, and load the active one."""
         await self._synchroniser.enter(await asyncio.to_thread(self._look_into_files))
         stands = await self._standing()
         if not stands.revision:
@@ -105,7 +105,7 @@ class FileFollower:
         await self._take(stands.revision)
 
     async def is_current(self) -> bool:
-        """Ask the database, and change over at once if it is not so."""
+        """Check the database, and trigger an immediate reload if the configuration is outdated."""
         async with self._asking.connect() as connection:
             current = await store.newest(connection) == self._revision
         if not current:
@@ -113,7 +113,7 @@ class FileFollower:
         return current
 
     async def changed(self) -> None:
-        """Look at the files and into the database until there is something new."""
+        """Poll the files and the database until something changes."""
         while True:
             try:
                 stands = await self._look()
@@ -131,7 +131,7 @@ class FileFollower:
             await self._pause(min(self._every, stands.due if stands.due is not None else self._every))
 
     async def _look(self) -> store.Standing:
-        """Enter what has changed in the files and come to rest, and return how the settings stand."""
+        """Store file changes that have become stable, and return the configuration's state."""
         marks = await asyncio.to_thread(marks_of, self._files)
         if marks == self._seen != self._read:
             await self._synchroniser.enter(await asyncio.to_thread(self._look_into_files))
@@ -149,7 +149,7 @@ class FileFollower:
         self._hurry.clear()
 
     def _look_into_files(self) -> Parts:
-        """Read the files. Marks are taken before: what changes meanwhile is seen as changed at the next look."""
+        """Read the files. Signatures are taken first, so the next poll detects any change made meanwhile."""
         while True:
             marks = marks_of(self._files)
             parts = parts_of(read_settings(self._path))
@@ -170,7 +170,7 @@ class FileFollower:
         config = config_of(present, left, self._path.parent)
         self._secret_files = secret_files(config)
         self._secrets = await asyncio.to_thread(marks_of, self._secret_files)
-        # Last: until then, whoever works by the former settings is told that they are not in force any more.
+        # Set last: until then, ``is_current`` reports the previous configuration as outdated.
         self.config, self._revision = config, revision
         log.info("settings taken up", version=revision, count=len(self.config.trusts))
 

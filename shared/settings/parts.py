@@ -1,4 +1,4 @@
-"""What the files say, cut into parts that stand by themselves: each trust with its profiles, and the console."""
+"""Splits the configuration into independent parts: each trust with its profiles, and the console."""
 
 import re
 from collections.abc import Callable, Iterator, Mapping
@@ -26,7 +26,7 @@ class Part:
     """One part. ``said`` is None when it cannot be used; then ``faults`` say why."""
 
     name: str
-    """A trust's VPD, or ``console``; of a trust that does not say which it is, the file and the place."""
+    """A trust's VPD or ``console``; for an unidentified trust, its file and location."""
     said: Json | None
     faults: tuple[Fault, ...] = ()
     known: bool = True
@@ -37,7 +37,7 @@ class Part:
 
 @dataclass(frozen=True, slots=True)
 class Parts:
-    """All parts. ``whole``: every trust is there that the files mean, so that one that is missing has left."""
+    """All parts. ``whole`` means that every configured trust was identified, so a missing one was removed."""
 
     parts: tuple[Part, ...]
     faults: tuple[Fault, ...]
@@ -48,18 +48,18 @@ class Parts:
 
 
 class InForce(BridgeConfig):
-    """The settings in force, with the last ones of trusts that have left: records of theirs may be on their way."""
+    """The active configuration, plus the last one of each removed trust, whose records may still be in flight."""
 
     former: tuple[TrustConfig, ...] = ()
 
     @property
     def known(self) -> tuple[TrustConfig, ...]:
-        """Those that are served, and those that were, as they were last."""
+        """The active trusts, and the removed ones with their last configuration."""
         return (*self.trusts, *self.former)
 
 
 def parts_of(reading: Reading) -> Parts:
-    """Examine what was read, the files that it names included."""
+    """Split the configuration into parts and validate them, including the files that they reference."""
     files = {reading.path, *(section.file for section in reading.sections), *filter(None, (reading.folder,))}
     parts = [_trust(section, reading.path.parent, files) for section in reading.sections]
     if reading.console is not None:
@@ -69,9 +69,9 @@ def parts_of(reading: Reading) -> Parts:
 
 
 def config_of(held: Mapping[str, Json], left: Mapping[str, Json], folder: Path) -> InForce:
-    """Return the settings that parts make up. ``folder``: where ``bridge.yaml`` stands.
+    """Build the configuration from stored parts. ``folder`` contains ``bridge.yaml``.
 
-    During an upgrade a newer release may have entered them, with keys that this one does not know.
+    During an upgrade a newer release may have stored them, with keys that this one does not know.
     """
     console = ConsoleSettings.model_validate(held.get(CONSOLE, {}), extra="ignore").beside(folder)
     trusts = [_revived(said, folder) for name, said in sorted(held.items()) if name != CONSOLE]
@@ -118,7 +118,7 @@ Check = Callable[[str], object]
 
 
 def _profiles(trust: TrustConfig, beside: TrustConfig) -> Iterator[tuple[str, str, str, Check]]:
-    """Yield each profile: its key, what is said, where it is, and what proves that it can be used."""
+    """Yield each profile's key, configured value, resolved path and validation function."""
 
     def of_esr(path: str) -> None:
         check_vpd(load_profile(path), trust.vpd)
@@ -130,7 +130,7 @@ def _profiles(trust: TrustConfig, beside: TrustConfig) -> Iterator[tuple[str, st
 
 
 def _revived(said: Json, folder: Path) -> TrustConfig:
-    """Return a trust's settings as they were taken up, its profiles included."""
+    """Restore a trust's stored configuration, including its profiles."""
     trust = TrustConfig.model_validate(said["trust"], extra="ignore")
     beside, kept = trust.beside(folder), said["files"]
 

@@ -1,4 +1,4 @@
-"""The tables of settings. They belong to no service: each reads them, and whichever first sees a change writes it."""
+"""The configuration tables, shared by all services. The first to see a change writes it."""
 
 from typing import Final
 
@@ -18,7 +18,7 @@ REVISIONS: Final = Table(
     Index("revisions_by_part", "part", "revision"),
     Index("revisions_by_start", "starts_at", "revision"),
 )
-"""What was in force when. Rows are only ever added."""
+"""The history of active configurations. Append-only."""
 
 FAULTS: Final = Table(
     "faults",
@@ -27,7 +27,7 @@ FAULTS: Final = Table(
     Column("faults", JSONB, nullable=False, comment="what is wrong with what the files say now"),
     Column("since", DateTime(timezone=True), nullable=False),
 )
-"""Parts that stay as they were, because what the files say of them cannot be used."""
+"""Parts that keep their previous configuration because their files are invalid."""
 
 LEASES: Final = Table(
     "leases",

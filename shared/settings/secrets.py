@@ -1,4 +1,4 @@
-"""Whether the secret files that a trust's settings name can be used. What is in them is told to nobody."""
+"""Checks that a trust's secret files are usable, without revealing their contents."""
 
 import os
 from collections.abc import Callable, Iterator, Sequence
@@ -15,11 +15,11 @@ from shared.saved.secrets import read_secret
 from shared.transport.remote import make_remote
 
 Use = tuple[str, Callable[[], object]]
-"""A setting, and what is done with the secret that it names. It raises ConfigurationError."""
+"""A setting's key and a check of its secret, which raises ConfigurationError."""
 
 
 def with_secrets(section: TrustSection, folder: Path) -> TrustSection:
-    """Return a section with a fault for each secret that cannot be used."""
+    """Return the section with a validation error for each unusable secret."""
     for key, use in _uses(section.trust.beside(folder)) if section.trust else ():
         try:
             use()
@@ -61,7 +61,7 @@ def prove_secrets(config: BridgeConfig) -> None:
 
 
 def _uses(trust: TrustConfig) -> Iterator[Use]:
-    """Yield what is used; a secret that no driver asks for may be missing."""
+    """Yield a check for each secret in use. A secret that no driver needs may be missing."""
     for key, connection in _connections(trust):
         if connection.remote:
             yield key, partial(make_remote, connection)

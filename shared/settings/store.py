@@ -1,4 +1,4 @@
-"""The SQL of settings: what was taken up when, what is in force, and what cannot be used."""
+"""SQL for the stored configuration: its revisions, leases and validation errors."""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
@@ -22,12 +22,12 @@ FAULT_LEASE: Final = 0
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """How the settings stand at a moment."""
+    """The state of the stored configuration at one time."""
 
     revision: int
-    """The newest in force; 0: there are none yet."""
+    """The newest active revision; 0 if there is none yet."""
     due: float | None
-    """Seconds until the next comes into force; None when none is to come."""
+    """Seconds until the next revision becomes active; None if none is scheduled."""
     faults: Mapping[str, Sequence[str]]
     """What is wrong with what the files say, by part."""
     removals: Mapping[str, datetime]
@@ -35,19 +35,19 @@ class Standing:
 
 
 async def standing(connection: AsyncConnection) -> Standing:
-    """Return how the settings stand."""
+    """Return the current state of the stored configuration."""
     row = (await connection.execute(_STANDING)).one()
     removals = {vpd: datetime.fromtimestamp(seconds, UTC) for vpd, seconds in row.removals.items()}
     return Standing(row.revision, row.due, row.faults, removals)
 
 
 async def newest(connection: AsyncConnection) -> int:
-    """Return the newest revision in force; 0 when there is none."""
+    """Return the newest active revision; 0 if there is none."""
     return int(await connection.scalar(_NEWEST) or 0)
 
 
 async def held(connection: AsyncConnection, revision: int) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Return what is in force at a revision, by part, and what was said last of trusts that have left."""
+    """Return the active parts at a revision, and the last configuration of each removed trust."""
     rows = (await connection.execute(_HELD, {"revision": revision})).all()
     present = {row.part: row.said for row in rows if row.present}
     return present, {row.part: row.said for row in rows if not row.present}
@@ -143,7 +143,7 @@ _ENTER: Final = text(
     "GREATEST(now() + make_interval(secs => :lead), (SELECT max(starts_at) FROM settings.revisions)) "
     "FROM unnest(CAST(:part AS text[]), CAST(:said AS text[])) AS t(part, said)"
 )
-"""Never before what was entered earlier: revisions come into force in their order."""
+"""A revision never starts before an earlier one, so revisions become active in order."""
 
 _HEAL: Final = text(
     "DELETE FROM settings.faults f WHERE f.part <> ALL(CAST(:part AS text[])) "

@@ -1,4 +1,4 @@
-"""Which files changed since they were last looked at. Secrets count: their text is read by whoever needs it."""
+"""Detects changes to configuration and secret files by their metadata."""
 
 from collections.abc import Iterable, Iterator
 from pathlib import Path
@@ -8,11 +8,11 @@ from pydantic import BaseModel
 from shared.config import BridgeConfig
 
 Marks = dict[Path, tuple[int, int, int] | None]
-"""What tells one state of a file from another; None where there is no file."""
+"""Each file's modification time, size and inode; None if it does not exist."""
 
 
 def marks_of(paths: Iterable[Path]) -> Marks:
-    """Look at files, and at what stands in a folder."""
+    """Return the signatures of these files and of the entries of these folders."""
     found: Marks = {}
     for path in paths:
         found[path] = _mark(path)

@@ -1,4 +1,4 @@
-"""Spans as OpenTelemetry's SDK sends them, by OTLP. Read only where traces are kept."""
+"""Exports spans by OTLP with OpenTelemetry's SDK. Imported only when tracing is enabled."""
 
 import os
 import time
@@ -19,7 +19,7 @@ _KEPT = TraceFlags(TraceFlags.SAMPLED)
 
 
 class Spans:
-    """Sends a service's spans, in batches and beside its work. ``OTEL_EXPORTER_OTLP_...`` say where to and how."""
+    """Exports a service's spans in background batches, configured by ``OTEL_EXPORTER_OTLP_...``."""
 
     def __init__(self, service: str) -> None:
         self._resource = Resource.create({"service.name": f"esrbridge-{service}"})
@@ -27,7 +27,7 @@ class Spans:
         self._ids = RandomIdGenerator()
 
     def tell(self, name: str, traceparent: str, began: int, about: Mapping[str, str | int], *, first: bool) -> None:
-        """Tell of something that ends now. Its trace begins with the ``first`` one, whose id all others know."""
+        """Record a span that ends now. ``first`` marks the root span, whose id all others can derive."""
         _, trace, root, _ = traceparent.split("-")
         beginning = SpanContext(int(trace, 16), int(root, 16), is_remote=not first, trace_flags=_KEPT)
         own = SpanContext(beginning.trace_id, self._ids.generate_span_id(), is_remote=False, trace_flags=_KEPT)

@@ -1,9 +1,9 @@
-"""Traces by OpenTelemetry: off unless ``ESRBRIDGE_TRACING`` says which share of them to keep.
+"""OpenTelemetry tracing, off unless ``ESRBRIDGE_TRACING`` sets a sampling rate.
 
-A trace is about one person in one file, from the line to the account; or about one completion, from the LMS's line to
-ESR's answer. Its id follows from these names. So every service and replica knows it without being told, also after a
-night in between, and all keep the same ones. ``traceparent`` says of a message that its trace is kept; of any other
-message nothing is done but to look at that.
+A trace follows one person in one file, from the line to the account, or one completion, from the LMS's line to ESR's
+confirmation. Its id is derived from those identifiers, so every service and replica computes the same id and sampling
+decision, even a day later. A message's ``traceparent`` shows whether it is sampled; for other messages, that check is
+the only cost.
 """
 
 import hashlib
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from shared.tracing.spans import Spans
 
 KEPT: Final = "-01"
-"""How the ``traceparent`` of a trace that is kept ends."""
+"""The suffix of a sampled trace's ``traceparent``."""
 
 _OF_COMPLETIONS: Final = (
     events.CertificationCompleted,
@@ -32,27 +32,27 @@ _OF_COMPLETIONS: Final = (
 
 
 class Tracer:
-    """Says which traces are kept, and tells of what happens in them."""
+    """Decides which traces are sampled, and records their spans."""
 
     def __init__(self) -> None:
         self._kept = 0
         self._spans: Spans | None = None
 
     def begin(self, service: str, share: float) -> None:
-        """Keep a share of all traces, from 0 to 1."""
+        """Start sampling this fraction of traces, from 0 to 1."""
         if share:
             self._spans = import_module("shared.tracing.spans").Spans(service)
             self._kept = int(share * 2**64)
 
     def end(self) -> None:
-        """Send what was not sent yet, and keep none from now on."""
+        """Flush pending spans and stop sampling."""
         if self._spans is not None:
             self._kept = 0
             self._spans.close()
             self._spans = None
 
     def of_record(self, vpd: str, stream: str, file_no: int, fields: Mapping[str, str]) -> str:
-        """Return the ``traceparent`` of whom or what a record is about; empty when it is not kept."""
+        """Return the ``traceparent`` for a record's subject; empty if it is not sampled."""
         if not self._kept:
             return ""
         if user := fields.get("user_idnumber"):
@@ -61,7 +61,7 @@ class Tracer:
         return self.of_person(vpd, stream, file_no, fields.get("person_id", ""))
 
     def of_event(self, event: events.Event) -> str:
-        """Return the ``traceparent`` of whom or what an event is about; empty when it is not kept."""
+        """Return the ``traceparent`` for an event's subject; empty if it is not sampled."""
         if not self._kept:
             return ""
         if isinstance(event, _OF_COMPLETIONS):
@@ -70,13 +70,13 @@ class Tracer:
         return self.of_person(event.vpd, event.cause.stream, event.cause.file_no, person_id)
 
     def of_person(self, vpd: str, stream: str, file_no: int, person_id: str) -> str:
-        """Return the ``traceparent`` of what a file says of a person; empty when it is not kept."""
+        """Return the ``traceparent`` for a person in a file; empty if it is not sampled."""
         return self._picked(f"{vpd}/{stream}/{file_no}/{person_id}") if file_no and person_id else ""
 
     def of_completion(self, vpd: str, key: str) -> str:
-        """Return the ``traceparent`` of what somebody completed on a day; empty when it is not kept.
+        """Return the ``traceparent`` for a completion; empty if it is not sampled.
 
-        The key begins with account, certification and moment; services add to it.
+        The key begins with account, certification and timestamp; services append to it.
         """
         user, certification, moment, *_ = f"{key}||".split("|")
         return self._picked(f"{vpd}/{user}/{certification}/{moment[:10]}")
@@ -86,12 +86,12 @@ class Tracer:
         return f"00-{said}-{said[:16]}{KEPT}" if int(said[16:], 16) < self._kept else ""
 
     def sent(self, message: Message) -> None:
-        """Tell of the line with which a trace begins."""
+        """Record the root span for a published line."""
         if self._spans is not None:
             self._spans.tell(message.type, message.traceparent, time.time_ns(), _about(message), first=True)
 
     def handled(self, queue: str, messages: Iterable[Message], began: int) -> None:
-        """Tell of messages that were handled together, from ``began`` (nanoseconds since 1970) until now."""
+        """Record spans for a batch of messages, from ``started_ns`` (epoch nanoseconds) until now."""
         if self._spans is not None:
             for message in messages:
                 if message.traceparent.endswith(KEPT):
@@ -99,7 +99,7 @@ class Tracer:
                     self._spans.tell(message.type, message.traceparent, began, about, first=False)
 
     def operated(self, operation: str, traceparents: Iterable[str], began: int) -> None:
-        """Tell of an operation in the LMS that was made for several at once."""
+        """Record spans for a batched LMS operation."""
         if self._spans is not None:
             for traceparent in filter(None, traceparents):
                 self._spans.tell(f"lms {operation}", traceparent, began, {}, first=False)
@@ -110,4 +110,4 @@ def _about(message: Message) -> dict[str, str | int]:
 
 
 TRACER: Final = Tracer()
-"""This process's. It keeps nothing until it is told to."""
+"""The process-wide tracer. It samples nothing until it is started."""

@@ -1,1 +1,1 @@
-"""Ways in and out: how files travel between a trust's folders here and a server elsewhere."""
+"""File transfer between a trust's local folders and remote servers."""

@@ -9,11 +9,11 @@ T = TypeVar("T")
 
 
 class Aside:
-    """Runs blocking calls one after the other, each with a deadline.
+    """Runs blocking calls one at a time, each with a timeout.
 
-    Every session has its own thread: with threads shared by all, a few servers that hang would keep everybody waiting.
-    A call whose deadline has passed is left to itself, so ``hang_up``, which is called from outside the thread, must
-    make it end; ``clean_up`` is called in the thread after that.
+    Every session has its own thread: with a shared pool, a few hung servers would block everyone. A timed-out call
+    keeps running, so ``hang_up``, called from outside the thread, must make it end; ``clean_up`` then runs in the
+    thread.
     """
 
     def __init__(self, hang_up: Callable[[], None], clean_up: Callable[[], None]) -> None:

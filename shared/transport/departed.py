@@ -1,7 +1,7 @@
-"""The newest file of a kind that left for ESR, told by the trust's folder and not by the database.
+"""Finds the newest file of each kind sent to ESR, from the trust's folder rather than the database.
 
-A database that was restored from a backup has forgotten what left since. ESR has not: it refuses a number it knows, and
-answers to it would be taken for answers to something else. So whoever counts files looks here before the next one.
+A database restored from a backup has lost what was sent since. ESR has not: it rejects a number it knows, and its
+confirmations would be matched to the wrong file. So file numbering checks here before each new file.
 """
 
 from dataclasses import dataclass
@@ -21,12 +21,12 @@ OUTBOX: Final = "to-esr"
 """The folder of a trust that ESR's files lie in until they are collected."""
 
 NOTES: Final = "sent-to-esr"
-"""Holds a note on the last file of each kind, for those that ESR takes away."""
+"""The folder of markers for the last file of each kind, since ESR removes the files themselves."""
 
 
 @dataclass(frozen=True, slots=True)
 class Departed:
-    """A file that left. ``current_run`` is UK local time: the next file's window begins there."""
+    """A sent file. ``current_run`` is UK local time: the next file's window begins there."""
 
     name: str
     number: int
@@ -34,12 +34,12 @@ class Departed:
 
 
 def departed(name: FileName, current_run: datetime | None) -> Departed:
-    """Return a file of this name. Where nobody knows the end of its window, its day has to do."""
+    """Describe a sent file. If the end of its window is unknown, its date is used."""
     return Departed(name.name, name.seq, current_run or datetime.combine(name.date, time()))
 
 
 def note_departure(trust: Path, kind: str, file: Departed) -> None:
-    """Note a file that stands in the folder of a trust. Raises StorageUnavailableError."""
+    """Write the marker for a file in a trust's outbox. Raises StorageUnavailableError."""
     path = trust / NOTES / f"{kind}.json"
     noted = _noted(path)
     if noted is None or noted.number < file.number:  # an older one may be put there again

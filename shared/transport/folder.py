@@ -19,18 +19,18 @@ T = TypeVar("T")
 
 
 class FolderRemote:
-    """A tree of folders that is there like any other."""
+    """A remote that is a mounted folder tree."""
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
 
     def open(self) -> AbstractAsyncContextManager[Session]:
-        """Begin; there is nothing to connect."""
+        """Open a session. No connection is needed."""
         return self._opened()
 
     @asynccontextmanager
     async def _opened(self) -> AsyncIterator[Session]:
-        # Nothing ends a call into a share whose server is gone but the system itself.
+        # Only the operating system can interrupt a call to an unreachable share.
         aside = Aside(hang_up=lambda: None, clean_up=lambda: None)
         try:
             yield FolderSession(self._connection, aside)
@@ -52,7 +52,7 @@ class FolderSession:
         return await self._run(self._whole, folder, lambda: self._entries(folder, wanted))
 
     async def find(self, folder: str, name: str) -> Entry | None:
-        """Ask the system."""
+        """Stat the file."""
         return await self._run(self._step, folder, lambda: _entry(name, self._path(folder, name)))
 
     async def fetch(self, folder: str, name: str, sink: Sink) -> None:
@@ -60,12 +60,12 @@ class FolderSession:
         await self._run(self._whole, folder, lambda: _pour(self._path(folder, name), sink))
 
     async def put(self, folder: str, name: str, path: Path) -> None:
-        """Write block by block, and to the disk."""
+        """Write block by block, then sync to disk."""
         with opened(path) as local:
             await self._run(self._whole, folder, lambda: _write(self._path(folder, name), lambda: read_block(local)))
 
     async def rename(self, folder: str, name: str, to: str) -> None:
-        """Rename, and to the disk."""
+        """Rename, then sync to disk."""
         await self._run(self._step, folder, lambda: self._rename(folder, name, to))
 
     async def remove(self, folder: str, name: str) -> None:

@@ -1,7 +1,7 @@
-"""The FTP client: the standard library's, with TLS sessions that are resumed and listings that machines can read.
+"""An FTP client based on ``ftplib``, adding TLS session resumption and machine-readable listings.
 
-Names travel as the bytes they are: ``ftplib`` would give up on a listing with a single name that is not UTF-8, so it is
-told ISO-8859-1, which keeps every byte.
+``ftplib`` fails on a listing with any name that is not UTF-8, so it is configured for ISO-8859-1, which preserves every
+byte.
 """
 
 import ftplib
@@ -23,18 +23,18 @@ GOODBYE_SECONDS: Final = 2.0
 
 _FACTS: Final = ["type", "size", "modify"]
 _NOT_KNOWN: Final = ("500", "501", "502", "504")
-"""Answers to a command that a server does not have."""
+"""Reply codes for an unsupported command."""
 
 
 class DataSocket(ssl.SSLSocket):
-    """A data connection whose end in TLS is offered and not insisted on.
+    """A data connection that attempts a TLS shutdown but does not require one.
 
-    Servers that hang up without it, or before a short transfer has quite begun, are common. Whether a transfer was
-    whole is told by the answer to its command, and by the file's size.
+    Servers often disconnect without it, or before a short transfer has fully begun. The command's reply and the file's
+    size show whether a transfer was complete.
     """
 
     def unwrap(self) -> socket.socket:
-        """Say goodbye, and wait for an answer only briefly."""
+        """Attempt the TLS shutdown with a short timeout."""
         with suppress(OSError):  # among them ssl.SSLError
             self.settimeout(GOODBYE_SECONDS)
             super().unwrap()
@@ -42,10 +42,10 @@ class DataSocket(ssl.SSLSocket):
 
 
 class FtpClient(ftplib.FTP_TLS):
-    """Speaks to one server. Every answer is waited for no longer than ``timeout`` seconds.
+    """A client for one server. Each reply has a timeout of ``timeout`` seconds.
 
-    Data connections resume the TLS session of the control connection: a server that insists on it knows by that the
-    two to come from the same client.
+    Data connections resume the control connection's TLS session, which some servers require as proof that both come
+    from the same client.
     """
 
     def __init__(self, context: ssl.SSLContext, timeout: float) -> None:
@@ -153,7 +153,7 @@ class FtpClient(ftplib.FTP_TLS):
 
 
 def wire(text: str) -> str:
-    """Return a text as ``ftplib`` has to be given it to send it in UTF-8."""
+    """Encode text so that ``ftplib`` sends it as UTF-8."""
     return text.encode().decode(WIRE)
 
 

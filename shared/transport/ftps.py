@@ -25,7 +25,7 @@ from shared.transport.local import opened, read_block
 from shared.transport.port import BLOCK, Entry, Session, Sink, Wanted
 
 _CLOSED: Final = ("550", "553")
-"""Answers that a file or folder is not there, or not for us."""
+"""Reply codes for a missing or forbidden file or folder."""
 
 T = TypeVar("T")
 
@@ -104,8 +104,8 @@ class FtpsSession:
                 except (TimeoutError, ftplib.Error):
                     raise
                 except OSError:
-                    # The server closed the way for data, and says why on the other: else that would count as the answer
-                    # to whatever is asked next.
+                    # The server closed the data connection and gives the reason on the control connection. Read it, or
+                    # it would be taken as the next command's reply.
                     with suppress(*ftplib.all_errors):
                         self._ftp.voidresp()
                     raise
@@ -150,9 +150,9 @@ class _Source:
 
 @contextmanager
 def _login_explained(address: str) -> Iterator[None]:
-    """Tell a server that is away from one that refuses us and from one that is not the one we trust.
+    """Translate login failures into unavailable, refused or untrusted errors.
 
-    The server's own words are not repeated: they may hold anything.
+    The server's own text is not quoted, as it may contain anything.
     """
     try:
         yield

@@ -1,4 +1,4 @@
-"""The side of a transfer that is here: files that are read, and files that appear whole or not at all."""
+"""The local side of a transfer: reading files, and writing them atomically."""
 
 import hashlib
 import os
@@ -12,14 +12,14 @@ from shared.files import create_private_file
 from shared.transport.port import BLOCK
 
 _UNFINISHED: Final = ".collecting."
-"""Begins the names of files that are on their way here. Nobody takes a name with a dot in front."""
+"""The name prefix of partial downloads. Names that start with a dot are ignored by readers."""
 
 
 class Landing:
-    """A file on its way into ``folder``: hidden while it is written, and whole once it has its name."""
+    """A download into ``folder``: hidden while it is written, and renamed once complete."""
 
     def __init__(self, folder: Path, name: str, size: int) -> None:
-        """Begin. Raises StorageUnavailableError, as does everything here when the disk does not want."""
+        """Create the hidden file. Like every method here, raises StorageUnavailableError on a disk error."""
         self._size = size
         self._path = folder / name
         self._part = folder / f"{_UNFINISHED}{name}.part"
@@ -44,10 +44,10 @@ class Landing:
             self._file.write(block)
 
     def finish(self, mtime_ns: int) -> None:
-        """Give the file its name and the time it has on the other side.
+        """Give the file its final name and its remote modification time.
 
-        With that time a file that is fetched once more, because we were killed before we could note it, is seen to be
-        the one that is here already.
+        That time identifies a file that is fetched again, after a crash before it was recorded, as the one already
+        here.
         """
         with storage_explained():
             self._file.flush()
@@ -100,7 +100,7 @@ def sync_folder(folder: Path) -> None:
 
 @contextmanager
 def storage_explained() -> Iterator[None]:
-    """Turn what the system says of our own files into StorageUnavailableError."""
+    """Translate local file system errors into StorageUnavailableError."""
     try:
         yield
     except OSError as error:

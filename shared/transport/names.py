@@ -1,4 +1,4 @@
-"""Which names from the other side may become names of files here."""
+"""Validates remote file names before they are used locally."""
 
 from fnmatch import fnmatchcase
 from typing import Final
@@ -19,7 +19,7 @@ def decoded(name: str | bytes) -> str:
 
 
 def is_safe(name: str) -> bool:
-    """Whether a name stays in the folder it is put into, and is none that is passed over."""
+    """Whether a name cannot escape its folder and is not an ignored name."""
     return (
         name.isprintable()
         and not set(name) & {"/", "\\"}
@@ -29,6 +29,6 @@ def is_safe(name: str) -> bool:
 
 
 def wanted_by(pattern: str) -> Wanted:
-    """Return the test for names that a glob pattern means, whatever their case, and that are safe."""
+    """Return a filter for safe names that match a glob pattern, ignoring case."""
     folded = pattern.lower()
     return lambda name: is_safe(name) and fnmatchcase(name.lower(), folded)

@@ -1,8 +1,8 @@
-"""What collecting and delivering ask of the other side, whichever way it is reached.
+"""The transport-independent port for collecting and delivering files.
 
-Everything may raise ``TransportUnavailableError`` (try again later), ``TransportRefusedError`` (we are not let in),
-``TransportUntrustedError`` (it is not who it should be) or ``TransportFolderError`` (folder or file missing, or closed
-to us), and nothing else from outside. Every step has a deadline. A session is used by one task at a time.
+Operations raise only ``TransportUnavailableError`` (retry later), ``TransportRefusedError`` (login refused),
+``TransportUntrustedError`` (identity not verified) or ``TransportFolderError`` (folder or file missing or forbidden)
+for remote failures. Every step has a timeout. A session is used by one task at a time.
 """
 
 from collections.abc import Callable
@@ -15,7 +15,7 @@ BLOCK: Final = 256 * 1024
 """Bytes moved in one step."""
 
 LONGEST_LISTING: Final = 100_000
-"""Names looked at in one folder. More means that nobody clears it; the memory for a listing stays bounded."""
+"""Names listed per folder, to bound memory. More means that the folder is never cleared."""
 
 Wanted = Callable[[str], bool]
 Sink = Callable[[bytes], None]
@@ -24,7 +24,7 @@ Sink = Callable[[bytes], None]
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """A file as the other side lists it."""
+    """A file in a remote listing."""
 
     name: str
     size: int
@@ -33,7 +33,7 @@ class Entry:
 
 
 class Session(Protocol):
-    """The other side, while we are connected to it. ``folder`` is as in the connection's settings."""
+    """An open connection to a remote. ``folder`` is as in the connection's settings."""
 
     async def entries(self, folder: str, wanted: Wanted) -> list[Entry]:
         """Return the plain files of a folder whose names are wanted, in no order."""
@@ -61,8 +61,8 @@ class Session(Protocol):
 
 
 class Remote(Protocol):
-    """A configured other side. Making one reads and checks its secret files (ConfigurationError)."""
+    """A configured remote. Creating one reads and checks its secret files (ConfigurationError)."""
 
     def open(self) -> AbstractAsyncContextManager[Session]:
-        """Connect. Secret files are read anew each time, so that what they hold can be changed while we run."""
+        """Connect. Secret files are read each time, so they can be rotated without a restart."""
         ...

@@ -1,4 +1,4 @@
-"""From ``bridge.yaml`` to the other sides."""
+"""Creates remotes from the connections in ``bridge.yaml``."""
 
 from contextlib import AbstractAsyncContextManager
 from importlib import import_module
@@ -12,13 +12,13 @@ _MADE_BY: Final = {
     "ftps": ("shared.transport.ftps", "FtpsRemote"),
     "sftp": ("shared.transport.sftp", "SftpRemote"),
 }
-"""By name: loading an SSH library takes half a second, which only those spend who use it."""
+"""Imported lazily, because loading the SSH library takes half a second."""
 
 
 class LaterRemote:
-    """The other side of a connection, whose secret files are read at each visit.
+    """A remote that reads its secret files on each connection.
 
-    One that cannot be used keeps its own connection waiting and nobody else, and another is taken up by itself.
+    An unusable secret blocks only its own connection, and a replacement is picked up automatically.
     """
 
     def __init__(self, connection: Connection) -> None:
@@ -30,7 +30,7 @@ class LaterRemote:
 
 
 def make_remote(connection: Connection) -> Remote:
-    """Return the other side of a connection. Raises ConfigurationError when a secret file cannot be used."""
+    """Create the remote for a connection. Raises ConfigurationError when a secret file cannot be used."""
     module, name = _MADE_BY[connection.transport]
     made: Remote = getattr(import_module(module), name)(connection)
     return made

@@ -1,4 +1,4 @@
-"""Every connection at its own pace: a server that is slow, dead or refuses us keeps nobody else waiting."""
+"""Polls each connection independently, so that a slow, dead or refusing server delays no other."""
 
 import asyncio
 import time
@@ -25,18 +25,20 @@ class Line:
 
 @dataclass(frozen=True, slots=True)
 class Pace:
-    """How fast and how many. Seconds."""
+    """Backoff and concurrency limits. Times are in seconds."""
 
     first: float = 5.0
-    """Pause after a first failure; it doubles with each one."""
+    """Backoff after the first failure; it doubles with each one."""
     longest: float = 300.0
     refused: float = 900.0
-    """Pause after we were not let in: a server locks an account that knocks too often."""
+    """Backoff after a refused login, because servers lock accounts after too many attempts."""
     look: float = 1.0
     """How long one call of ``run`` waits for what is under way."""
     at_once: int = 8
-    """Connections that are visited at the same time, those included that do not answer. OpenSSH's server drops some of
-    those that knock at once when they are more than ten, and many trusts may have the same server."""
+    """Connections polled concurrently, including unresponsive ones.
+
+    OpenSSH drops some connections when more than 10 log in at once, and many trusts may share a server.
+    """
     at_work: int = 4
     """Connections over which files move at the same time. Each holds a connection to the database meanwhile."""
     clock: Callable[[], float] = time.monotonic
@@ -44,7 +46,7 @@ class Pace:
 
 @dataclass(frozen=True, slots=True)
 class Done:
-    """What came of one visit: how many files, and in how many seconds to come again."""
+    """The result of one poll: the number of files, and the seconds until the next poll."""
 
     files: int
     again: float = 0.0
@@ -58,7 +60,7 @@ class _State:
 
 
 class Rounds:
-    """Visits connections, each in a task of its own that may outlast a call of ``run``."""
+    """Polls connections, each in its own task, which may outlast a call of ``run``."""
 
     def __init__(
         self, job: str, visits: Mapping[Line, Callable[[], Awaitable[Done]]], pace: Pace, metrics: Metrics
@@ -71,7 +73,7 @@ class Rounds:
         self._tasks: dict[asyncio.Task[Done], Line] = {}
         self._places = asyncio.Semaphore(pace.at_once)
         self.at_work = asyncio.Semaphore(pace.at_work)
-        """To be held by a visit from the moment that the other side has answered."""
+        """A poll holds this from the time that the remote has responded."""
 
     @property
     def waiting(self) -> dict[str, str]:
@@ -79,10 +81,10 @@ class Rounds:
         return {f"{line.vpd}/{line.folder}": state.code for line, state in self._states.items() if state.code}
 
     async def run(self, lines: Iterable[Line] | None = None) -> int:
-        """Visit those of ``lines`` (default all) that are due; return how much was done.
+        """Poll the due ``targets`` (default all) and return the amount of work done.
 
-        While a visit goes on this counts as something done, and the next call goes on waiting for it. What is wrong
-        with one connection is remembered, logged and counted; anything else that goes wrong is raised.
+        A running poll counts as work, and the next call continues to wait for it. A connection's own errors are
+        recorded, logged and counted; any other error is raised.
         """
         now = self._pace.clock()
         busy = set(self._tasks.values())

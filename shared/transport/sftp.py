@@ -24,7 +24,7 @@ from shared.transport.port import BLOCK, LONGEST_LISTING, Entry, Session, Sink, 
 KEEPALIVE_SECONDS: Final = 15
 
 LEAST_BLOCK: Final = 32 * 1024
-"""Bytes that every server takes and gives in one request; one that does not tell its limit gets no more."""
+"""The request size that every server supports, used if it does not report a limit."""
 
 _SIGNATURES: Final = {
     "ssh-ed25519": ("ssh-ed25519",),
@@ -222,9 +222,9 @@ def _entry(name: str, attrs: asyncssh.SFTPAttrs) -> Entry | None:
 
 @contextmanager
 def _login_explained(address: str) -> Iterator[None]:
-    """Tell a server that is away from one that refuses us and from one that is not the one we trust.
+    """Translate login failures into unavailable, refused or untrusted errors.
 
-    The server's own words are not repeated: they may hold anything.
+    The server's own text is not quoted, as it may contain anything.
     """
     try:
         yield

@@ -1,1 +1,1 @@
-"""``esrbridge completions``: what became of each completion, and an operator's word on it."""
+"""``esrbridge completions``: the status of each completion, and operators' decisions on them."""

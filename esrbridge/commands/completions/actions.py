@@ -1,4 +1,4 @@
-"""``esrbridge completions resend|withdraw|settle|cases|write``: an operator's word on completions, at ``outbound``."""
+"""``esrbridge completions resend|withdraw|settle|cases|write``: decisions on completions, at ``outbound``."""
 
 from datetime import datetime
 from typing import Annotated
@@ -28,7 +28,7 @@ def resend(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Have sent again, with the next file and marked as a resend, what ESR has not loaded."""
+    """Resend completions that ESR has not loaded, in the next file and marked as resends."""
     _decide(target, trust, now, decision="resend", why=why, reference=reference, file=file, code=code)
 
 
@@ -43,7 +43,7 @@ def withdraw(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Withdraw a completion from ESR, or never send it, whatever the LMS says."""
+    """Withdraw a completion from ESR, or stop it being sent, whatever the LMS reports."""
     decision = "restore" if undo else "withdraw"
     _decide(target, trust, now, decision=decision, why=why, reference=reference, person_id=person, key=key)
 
@@ -59,7 +59,7 @@ def settle(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Give up a case: nothing more is sent of it until the LMS says something new."""
+    """Abandon a case. Nothing more is sent for it until the LMS reports a change."""
     decision = "reopen" if undo else "settle"
     _decide(target, trust, now, decision=decision, why=why, reference=reference, person_id=person, key=key)
 
@@ -88,7 +88,7 @@ def write(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Write a completion file now, or what the cut-off of a day missed, and deliver what is not delivered."""
+    """Write a completion file now, or rerun a day's cut-off, and deliver any undelivered files."""
     from shared.contracts import outbound as contract
 
     bridge = create_target(target, trust, now)
@@ -106,7 +106,7 @@ def advance(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Count on from a file that left before the database was restored; numbers never go back."""
+    """Continue the numbering from a file that was sent before the database was restored. Numbers never go back."""
     from shared.contracts import outbound as contract
 
     bridge = create_target(target, trust, now)

@@ -1,4 +1,4 @@
-"""``esrbridge completions``: what became of each completion, of a one-shot folder or of running services."""
+"""``esrbridge completions``: the status of each completion, from a folder or from running services."""
 
 from datetime import datetime
 from typing import Annotated, Final, Literal
@@ -44,7 +44,7 @@ def list_(
     limit: Limit = 100,
     trust: Trust = "",
 ) -> None:
-    """List items by file and position: what was sent, and where it stands."""
+    """List sent items by file and position, with their status."""
     from shared.contracts import confirmations as contract
 
     answer(
@@ -74,7 +74,7 @@ def show(
     limit: Annotated[int, typer.Option("--limit", min=1, max=MOST_LIVES, help="Completions of a page.")] = 50,
     trust: Trust = "",
 ) -> None:
-    """Show the ledger: each completion from the LMS's word to where it stands, with every item and answer."""
+    """Show the history of each completion since the LMS reported it, with every item and confirmation."""
     from shared.contracts import confirmations as contract
 
     answer(
@@ -111,7 +111,7 @@ def night(
 
 @app.command()
 def refused(target: Where, trust: Trust = "") -> None:
-    """Show refusals by ESR's code: what it means, what to do, what follows by itself, how many, and since when."""
+    """Show refusals by ESR's code, with the meaning, the advice, the bridge's next step, the count and the age."""
     from shared.contracts import confirmations as contract
 
     answer(create_target(target, trust).read(contract.LIST_REFUSALS))
@@ -119,7 +119,7 @@ def refused(target: Where, trust: Trust = "") -> None:
 
 @app.command()
 def unmatched(target: Where, after: After = "", limit: Limit = 100, trust: Trust = "") -> None:
-    """Show answers of ESR that fit nothing that was sent, or contradict others."""
+    """Show confirmations from ESR that match nothing that was sent, or contradict others."""
     from shared.contracts import confirmations as contract
 
     answer(create_target(target, trust).read(contract.LIST_ANOMALIES, after=after, limit=limit))

@@ -1,6 +1,6 @@
-"""``esrbridge dead``: dead letters of a one-shot folder, or of a console reached by its URL.
+"""``esrbridge dead``: dead letters of a folder, or of a console reached by its URL.
 
-One by one here; many at once, plans and runs in ``esrbridge.commands.dead.runs``.
+These commands act on single dead letters. Bulk actions, plans and runs are in ``esrbridge.commands.dead.runs``.
 """
 
 from typing import Annotated
@@ -34,7 +34,7 @@ def list_(
     limit: Annotated[int, typer.Option(min=1, help="How many at most.")] = 10_000,
     json_: JsonOption = False,
 ) -> None:
-    """List records that failed by file and line."""
+    """List failed records by file and line."""
     from esrbridge.commands.dead import workflows
 
     filters = {"state": state, "code": code, "type": type_, "cause": cause, "file": file, "line": line}
@@ -52,7 +52,7 @@ def list_(
 
 @app.command("groups")
 def groups_(target: Target, trust: Trust = "", state: LetterState = "open", json_: JsonOption = False) -> None:
-    """List the causes of records that failed, the largest group first, with what to do about each."""
+    """List the causes of failed records, largest group first, with what to do about each."""
     from shared.contracts import dead_letters as contract
 
     found = awaited(create_target(target, trust).read(contract.LIST_GROUPS, state=state))
@@ -75,7 +75,7 @@ def show(
     reveal: bool = False,
     edits: Annotated[bool, typer.Option("--edits", help="Show every edit and what it changed instead.")] = False,
 ) -> None:
-    """Show one record that failed. Values of its columns are masked unless you reveal them."""
+    """Show one failed record. Its values are masked unless you reveal them."""
     from esrbridge.commands.dead import workflows
 
     answer(workflows.show_letter(create_target(target, trust), letter, edits=edits, reveal=reveal))
@@ -91,7 +91,7 @@ def edit(
     replay: Annotated[bool, typer.Option("--replay", help="Send it at once, if nothing is wrong with it.")] = False,
     now: Now = None,
 ) -> None:
-    """Change columns of a record that failed before replaying it. The original is kept."""
+    """Change columns of a failed record before replaying it. The original is kept."""
     from esrbridge.commands.dead import workflows
     from shared.contracts import dead_letters as contract
 
@@ -112,7 +112,7 @@ def replay(
     now: Now = None,
     json_: JsonOption = False,
 ) -> None:
-    """Send records to the queues they came from, and say what became of them."""
+    """Send failed records back to their queues, and show the results."""
     from esrbridge.commands.dead import workflows
 
     with failing():
@@ -129,7 +129,7 @@ def replay(
 
 @app.command()
 def discard(target: Target, letter: LetterId, why: Why, trust: Trust = "") -> None:
-    """Close a record that failed without replay. A reason is needed. For many at once see 'dead plan --discard'."""
+    """Close a failed record without replaying it. Needs a reason. For many at once, see 'dead plan --discard'."""
     from esrbridge.commands.dead import workflows
     from shared.contracts import dead_letters as contract
 
@@ -144,7 +144,7 @@ def undo(
     plan: Annotated[int, typer.Option("--plan", min=0, help="Instead: every letter that this plan discarded.")] = 0,
     trust: Trust = "",
 ) -> None:
-    """Open a discarded letter again, or all that a plan discarded."""
+    """Reopen a discarded record, or all that a plan discarded."""
     from esrbridge.commands.dead import workflows
     from shared.contracts import dead_letters as contract
 
@@ -167,7 +167,7 @@ def audit(
     limit: Annotated[int, typer.Option(min=1, max=1000, help="How many at most.")] = 100,
     trust: Trust = "",
 ) -> None:
-    """Tell who did what to records that failed, when and why, as JSON, oldest first."""
+    """List who did what to failed records, when and why, as JSON, oldest first."""
     from shared.contracts import dead_letters as contract
 
     answer(

@@ -1,4 +1,4 @@
-"""``esrbridge dead``, for many letters: assign, hold, note, link, and plans that become runs."""
+"""``esrbridge dead`` in bulk: assign, hold, note, link, and plans that become runs."""
 
 from datetime import datetime
 from typing import TYPE_CHECKING, Annotated, Final
@@ -39,7 +39,7 @@ def assign(
     everything: All = False, code: Code = "", type_: Type = "", cause: Cause = "", file: File = "", staff: Staff = "",
     trust: Trust = "",
 ) -> None:  # fmt: skip
-    """Say who looks after records that failed."""
+    """Assign failed records to a person."""
     from shared.contracts import dead_letters as contract
 
     filters = _create_filters(letters, everything, code, type_, cause, file, staff)
@@ -54,7 +54,7 @@ def hold(
     everything: All = False, code: Code = "", type_: Type = "", cause: Cause = "", file: File = "", staff: Staff = "",
     trust: Trust = "",
 ) -> None:  # fmt: skip
-    """Keep records that failed from being replayed before a given time."""
+    """Stop failed records from being replayed before a given time."""
     from shared.clock import LONDON
     from shared.contracts import dead_letters as contract
 
@@ -77,7 +77,7 @@ def note(
     everything: All = False, code: Code = "", type_: Type = "", cause: Cause = "", file: File = "", staff: Staff = "",
     trust: Trust = "",
 ) -> None:  # fmt: skip
-    """Write a note beside records that failed."""
+    """Add a note to failed records."""
     from shared.contracts import dead_letters as contract
 
     filters = _create_filters(letters, everything, code, type_, cause, file, staff)
@@ -92,7 +92,7 @@ def link(
     everything: All = False, code: Code = "", type_: Type = "", cause: Cause = "", file: File = "", staff: Staff = "",
     trust: Trust = "",
 ) -> None:  # fmt: skip
-    """Link records that failed to a ticket."""
+    """Link failed records to a ticket."""
     from shared.contracts import dead_letters as contract
 
     filters = _create_filters(letters, everything, code, type_, cause, file, staff)
@@ -111,7 +111,7 @@ def plan(
     insist: Annotated[bool, typer.Option("--insist", help="Send what is expected to fail again, too.")] = False,
     trust: Trust = "",
 ) -> None:  # fmt: skip
-    """Plan a replay of many records that failed and show what each would do; nothing is sent yet."""
+    """Plan a replay of many failed records and predict each result. Nothing is sent yet."""
     from shared.contracts import dead_letter_runs as contract
 
     filters = _create_filters(letters, everything, code, type_, cause, file, staff)
@@ -125,7 +125,7 @@ def runs(
     letters: Annotated[bool, typer.Option("--letters", help="Show the plan's letters, one by one.")] = False,
     trust: Trust = "",
 ) -> None:
-    """Show plans and runs, or how far one has come, as JSON."""
+    """Show plans and runs, or the progress of one, as JSON."""
     from shared.contracts import dead_letter_runs as contract
 
     bridge = create_target(target, trust)
@@ -138,31 +138,31 @@ def runs(
 
 
 def approve(target: Target, number: Number, why: Why, trust: Trust = "") -> None:
-    """Agree to a large plan as the second person; never whoever proposed it."""
+    """Approve a large plan as the second person. Its proposer cannot."""
     _decide(target, trust, number, "approve", why)
 
 
 def run(
     target: Target, number: Number, why: Why = "started from the command line", trust: Trust = "", now: Now = None
 ) -> None:
-    """Run a plan: a few letters first, then more, then the rest. For a folder, wait until it has ended."""
+    """Run a plan: a few records first, then more, then the rest. For a folder, wait until it has finished."""
     _decide(target, trust, number, "start", why, now)
 
 
 def pause(target: Target, number: Number, why: Why = "paused from the command line", trust: Trust = "") -> None:
-    """Let a run send no more until it is resumed."""
+    """Pause a run until it is resumed."""
     _decide(target, trust, number, "pause", why)
 
 
 def resume(
     target: Target, number: Number, why: Why = "resumed from the command line", trust: Trust = "", now: Now = None
 ) -> None:
-    """Let a run go on that was paused, or that halted by itself."""
+    """Resume a run that was paused or halted."""
     _decide(target, trust, number, "resume", why, now)
 
 
 def stop(target: Target, number: Number, why: Why = "stopped from the command line", trust: Trust = "") -> None:
-    """End a plan or run for good."""
+    """Stop a plan or run permanently."""
     _decide(target, trust, number, "stop", why)
 
 

@@ -1,1 +1,1 @@
-"""Certifications of the sandbox's Totara: their records, their hourly step and their upload form."""
+"""Certifications in the sandbox Totara: their records, hourly task and upload form."""

@@ -1,4 +1,4 @@
-"""The hourly step of certifications, in the product's order: repair, open windows, expire."""
+"""The hourly certification task, in Totara's order: repair, open windows, expire."""
 
 import sqlite3
 from dataclasses import replace
@@ -16,7 +16,7 @@ _ACTIVE: Final = (
 
 
 def run(db: sqlite3.Connection, now: int) -> None:
-    """Do the hourly step at ``now``. A record long past window and expiry goes through both at once."""
+    """Run the hourly task at ``now``. A record past both its window and its expiry goes through both at once."""
     _repair(db, now)
     for row in db.execute(_ACTIVE.format("opens"), (certs.CERTIFIED, now)).fetchall():
         _open(db, row["userid"], row["certifid"], now)
@@ -25,7 +25,7 @@ def run(db: sqlite3.Connection, now: int) -> None:
 
 
 def _repair(db: sqlite3.Connection, now: int) -> None:
-    """Give people who are assigned the record they miss."""
+    """Create the missing records of assigned users."""
     missing = (
         "select a.userid, a.certifid from certif_assignment a left join certif_completion c "
         "on c.userid = a.userid and c.certifid = a.certifid where c.id is null"
@@ -51,7 +51,7 @@ def _open(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
 
 
 def _expire(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
-    """Expire: all dates of the record go; the programme's due date keeps the old expiry."""
+    """Expire a record: its dates are cleared, and the programme's due date keeps the old expiry."""
     held = certs.record(db, userid, certifid)
     db.execute(
         "update certif_completion set state = ?, completed = 0, opens = 0, expires = 0, baseline = 0, "

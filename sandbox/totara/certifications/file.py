@@ -1,4 +1,4 @@
-"""What the completion upload makes of a file: refused as a whole, or stored row by row with what is wrong in each."""
+"""Parses a completion upload file, which is either rejected whole or stored row by row with its errors."""
 
 import csv
 import io
@@ -23,7 +23,7 @@ class RefusedFileError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class UploadSettings:
-    """What is chosen on the upload form. The zones belong to the one who uploads and to the one the task runs as."""
+    """The options on the upload form, and the time zones of the uploader and of the task's user."""
 
     action: int = 0
     """0: save to history; 1: certify if more recent; 2: certify the uncertified."""
@@ -90,7 +90,7 @@ def midnight(day: date, zone: str) -> int:
 
 
 def same_idnumber(rows: list[dict[str, str]]) -> set[str]:
-    """Return the idnumbers that stand beside two different short names."""
+    """Return the idnumbers that appear with more than one short name."""
     names: dict[str, set[str]] = defaultdict(set)
     for row in rows:
         if row["certificationidnumber"].strip() and row["certificationshortname"].strip():

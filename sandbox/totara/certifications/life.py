@@ -1,7 +1,6 @@
-"""The certifications of the sandbox's Totara: what its administrator, its learners, its clock and its upload form do.
+"""The certification lifecycle in the sandbox Totara: administrator actions, learners, cron and uploads.
 
-There is no certification in the product's API: completions come in by the upload form and its task, and go out by a
-report.
+Totara's API has no certifications: completions arrive through the upload form and its task, and leave in a report.
 """
 
 import json
@@ -29,7 +28,7 @@ _PERSON: Final = (
 
 
 class TotaraCertifications(TotaraSite):
-    """A site with certifications. Moments are seconds since 1970, 0 where there is none."""
+    """A site with certifications. Timestamps are epoch seconds, 0 for none."""
 
     upload_settings = UploadSettings()
 
@@ -54,12 +53,12 @@ class TotaraCertifications(TotaraSite):
             state.insert(db, "certif", values | {"active": active, "minimum": minimum, "window": window})
 
     def assign(self, username: str, certification: str, due: int = 0) -> None:
-        """Assign a person, who gets an old record back."""
+        """Assign a user, restoring any earlier record."""
         with database.transaction(self._path) as db:
             certs.assign(db, *self._key(db, username, certification), self._now(), due)
 
     def unassign(self, username: str, certification: str) -> None:
-        """Take a person off; the record goes to the history."""
+        """Unassign a user, moving their record to the history."""
         with database.transaction(self._path) as db:
             certs.unassign(db, *self._key(db, username, certification), self._now())
 
@@ -105,7 +104,7 @@ class TotaraCertifications(TotaraSite):
     # The clock
 
     def cron(self, now: int | None = None) -> None:
-        """Do the hourly step of certifications."""
+        """Run the hourly certification task."""
         with database.transaction(self._path) as db:
             hourly_step.run(db, self._now() if now is None else now)
 
@@ -131,7 +130,7 @@ class TotaraCertifications(TotaraSite):
         return len(rows)
 
     def run_adhoc(self) -> int:
-        """Run the tasks that are due; return how many ended. One that breaks off is tried again after a minute."""
+        """Run the due tasks and return how many finished. One that aborts is retried after a minute."""
         now, ended = self._now(), 0
         for task in self._rows(f"select * from cert_task where done = 0 and runs_at <= {now} order by id"):  # noqa: S608
             chosen = json.loads(task["settings"])

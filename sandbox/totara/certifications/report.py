@@ -1,7 +1,7 @@
-"""The certification reports of the sandbox's Totara, as their owner set them up for the bridge: current and history.
+"""The sandbox Totara's current and history certification reports, configured for the bridge.
 
-Texts are the product's English ones. Its report on certification completion has two columns for the state: whether
-somebody is certified, and whether the renewal is due.
+Texts are Totara's English ones. Its completion report has two status columns: whether the user is certified, and
+whether renewal is due.
 """
 
 import csv

@@ -1,6 +1,6 @@
-"""The dates of the sandbox's certifications: its own reading of Totara's three recertification methods.
+"""Calculates certification dates: the sandbox's own implementation of Totara's three recertification methods.
 
-Moments are seconds since 1970, 0 where there is none, as the product stores them. Periods are texts like ``3 year``.
+Timestamps are epoch seconds, 0 for none, as Totara stores them. Periods are strings such as ``3 year``.
 """
 
 from dataclasses import dataclass
@@ -21,7 +21,7 @@ _STEPS: Final = 10_000
 
 
 class UnusableSettingsError(Exception):
-    """A certification's periods are empty, none or make no way: whoever computes with them breaks off."""
+    """A certification's periods are empty, invalid or do not advance, so the calculation aborts."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +36,7 @@ class Terms:
 
 
 def shifted(moment: int, period: str, sign: int, zone: ZoneInfo) -> int:
-    """Return a moment moved by a period on the wall clock; days a month does not have run over into the next."""
+    """Shift a timestamp by a period in local time. Days beyond the end of a month roll over into the next."""
     number, _, unit = period.strip().partition(" ")
     unit = unit.strip().removesuffix("s")
     if not number.isdigit() or int(number) == 0 or unit not in _MONTHS | _DAYS:

@@ -1,4 +1,4 @@
-"""What the sandbox's Totara stores of certifications: records, programme records, history, uploads, events."""
+"""The sandbox Totara's certification storage: records, programme records, history, uploads and events."""
 
 import sqlite3
 from dataclasses import dataclass
@@ -71,7 +71,7 @@ class Record:
 
     @property
     def sound(self) -> bool:
-        """Whether the product finds no fault in it."""
+        """Whether Totara considers the record consistent."""
         if self.missing:
             return False
         if not self.dated:
@@ -86,7 +86,7 @@ def terms(db: sqlite3.Connection, certifid: int, zone: str) -> Terms:
 
 
 def record(db: sqlite3.Connection, userid: int, certifid: int) -> Record:
-    """Return what stands; one half that is not there makes it ``missing``."""
+    """Return the stored record. It is ``missing`` if either of its two rows is absent."""
     own = state.find(db, "certif_completion", userid=userid, certifid=certifid)
     programme = state.find(db, "prog_completion", userid=userid, certifid=certifid)
     due = programme[0]["due"] if programme else 0
@@ -137,13 +137,13 @@ def forget_history(db: sqlite3.Connection, row: dict[str, Any]) -> None:
 
 
 def event(db: sqlite3.Connection, now: int, name: str, userid: int = 0, certifid: int = 0, text: str = "") -> None:
-    """Note an event or a line of the completion log."""
+    """Record an event or a completion log line."""
     values = {"time": now, "name": name, "userid": userid, "certifid": certifid, "text": text}
     state.insert(db, "cert_event", values)
 
 
 def assign(db: sqlite3.Connection, userid: int, certifid: int, now: int, due: int = 0) -> bool:
-    """Assign a person; false when they are already. Who was un-assigned gets the old record back from the history."""
+    """Assign a user, restoring their record from the history if they had one. False if already assigned."""
     if state.find(db, "certif_assignment", userid=userid, certifid=certifid):
         return False
     state.insert(db, "certif_assignment", {"userid": userid, "certifid": certifid})
@@ -159,7 +159,7 @@ def assign(db: sqlite3.Connection, userid: int, certifid: int, now: int, due: in
 
 
 def unassign(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
-    """Take a person off; a record with dates goes to the history, marked ``unassigned``."""
+    """Unassign a user. A record with dates moves to the history, marked ``unassigned``."""
     old = record(db, userid, certifid)
     if old.dated:
         row = history_row(userid, certifid, old, now)

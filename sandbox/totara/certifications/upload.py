@@ -1,8 +1,8 @@
-"""The task behind the completion upload: what becomes of the stored rows, as a 17.3 site was observed to do it.
+"""The completion upload task, which processes the stored rows as observed on a 17.3 site.
 
-All rows of a file are worked out first and written together: certification records, then programme records and history.
-Where the history would get the same row twice, the writing breaks off in between, and a retry goes on with what is
-there: completions of others that were to be archived are lost. That is the product's fault, kept here on purpose.
+All rows of a file are planned first and written together: certification records, then programme records and history. If
+the history would get a duplicate row, the write aborts midway and the retry continues from that state, losing other
+users' completions that were to be archived. This Totara bug is reproduced on purpose.
 """
 
 import sqlite3
@@ -60,7 +60,7 @@ class Plan:
 
 
 def run(db: sqlite3.Connection, timecreated: int, settings: UploadSettings, zone: str, now: int) -> bool:
-    """Work off the rows stored at ``timecreated``; false when the task broke off and has to be tried again."""
+    """Process the rows stored at ``timecreated``. Return False if the task aborted and must be retried."""
     stored = db.execute(
         "select * from cert_import where timecreated = ? and processed = 0 order by id", (timecreated,)
     ).fetchall()

@@ -1,4 +1,4 @@
-"""The checks of ``user.csv`` that drop rows, each with its line in the log."""
+"""The checks that skip rows of ``user.csv``, each with its log message."""
 
 import re
 import sqlite3
@@ -20,7 +20,7 @@ _EMAIL: Final = re.compile(r"^[^@\s]+@[^@\s.]+(\.[^@\s.]+)+$")
 
 
 class _File:
-    """What the checks of one file look at."""
+    """The data that one file's checks need."""
 
     def __init__(self, db: sqlite3.Connection, settings: TotaraSettings, rows: Rows) -> None:
         self.db = db
@@ -38,7 +38,7 @@ class _File:
 
 
 def checked(db: sqlite3.Connection, settings: TotaraSettings, journal: Journal, rows: Rows) -> Rows:
-    """Return the rows that may be applied. Of suspensions only the idnumber is looked at."""
+    """Return the rows that may be applied. For suspensions, only the idnumber is checked."""
     rows = [row for row in rows if not (row.get("deleted") == "1" and settings.delete_mode == "keep")]
     live = [row for row in rows if row.get("deleted") != "1"]
     for row in live:
@@ -64,7 +64,7 @@ def checked(db: sqlite3.Connection, settings: TotaraSettings, journal: Journal, 
 
 
 def _cut(journal: Journal, row: Row) -> None:
-    """Cut over-long values. The log then says "skipped", and the row goes on under a name nobody gave it."""
+    """Truncate overlong values. The log says "skipped", but the row is imported under a placeholder username."""
     for name, limit in USER_LIMITS.items():
         value = row.get(name, "")
         if len(value) > limit:

@@ -1,4 +1,4 @@
-"""What HR Import makes of a file before it looks at what the rows mean, and the log it writes."""
+"""Parses HR Import's files, and writes its log."""
 
 import csv
 import io
@@ -47,7 +47,7 @@ class Journal:
         self._add("info", action, text)
 
     def warned(self, action: str, text: str) -> None:
-        """Log what was done otherwise than it was said."""
+        """Log a warning."""
         self._add("warn", action, text)
 
     def refused(self, action: str, text: str) -> None:
@@ -64,7 +64,7 @@ class Journal:
 def read(content: bytes, settings: TotaraSettings, wanted: tuple[str, ...], journal: Journal) -> Rows:
     """Return the rows of a file by column. Raises InvalidFileError and EmptyFileError.
 
-    Bytes that are not of the source's encoding vanish without a word; so do columns that are not enabled.
+    Bytes outside the source's encoding are dropped silently, as are columns that are not enabled.
     """
     if not content:
         raise EmptyFileError

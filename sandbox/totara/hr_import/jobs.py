@@ -1,4 +1,4 @@
-"""``jobassignment.csv``: row by row; managers first, so that they may stand in the same file as their reports."""
+"""Imports ``jobassignment.csv`` row by row, managers first so that they can share a file with their reports."""
 
 import sqlite3
 from collections import Counter
@@ -16,7 +16,7 @@ MANAGER_JOB: Final = "managerjaidnumber"
 
 
 class _SkippedError(Exception):
-    """A row is not applied; ``cause`` stands before, ``why`` behind its name in the log."""
+    """A row is skipped. In the log, ``cause`` precedes its name and ``why`` follows it."""
 
     def __init__(self, cause: str, why: str = "") -> None:
         super().__init__(cause)
@@ -59,7 +59,7 @@ def _sound(journal: Journal, rows: Rows) -> Rows:
 
 
 def _unchanged(db: sqlite3.Connection, settings: TotaraSettings, row: Row) -> bool:
-    """Whether a row is passed over as known. Whose job assignment it was is not looked at."""
+    """Whether a row is skipped as unchanged. The job assignment's owner is not checked."""
     modified = moment(row["timemodified"], settings)
     return bool(
         modified

@@ -1,6 +1,6 @@
-"""HR Import: takes the files of ``csv/ready``, one of each kind, and says what it did in a log only.
+"""The HR Import task: imports one file of each kind from ``csv/ready``, and reports only through its log.
 
-A run ends without a word when a file is empty; the elements after it are then not reached.
+An empty file ends the run silently, so the later elements are not imported.
 """
 
 import hashlib

@@ -1,4 +1,4 @@
-"""``user.csv``: creates, changes and suspends users; a bad row is skipped, the others are done."""
+"""Imports ``user.csv``: creates, updates and suspends users. Invalid rows are skipped."""
 
 import sqlite3
 from typing import Any, Final
@@ -27,7 +27,7 @@ def users(db: sqlite3.Connection, settings: TotaraSettings, journal: Journal, ro
 
 
 def _leave(db: sqlite3.Connection, settings: TotaraSettings, journal: Journal, idnumber: str, now: int) -> None:
-    """Suspend or delete, whatever ``timemodified`` says; of an unknown or suspended user nothing is logged."""
+    """Suspend or delete a user, ignoring ``timemodified``. Nothing is logged for an unknown or suspended one."""
     found = state.find(db, "user", idnumber=idnumber, deleted=0, totarasync=1)
     if not found or settings.delete_mode == "keep":
         return
@@ -65,7 +65,7 @@ def _values(settings: TotaraSettings, row: dict[str, str], *, found: bool) -> di
     }
     values["username"] = row["username"].lower()
     if settings.delete_mode == "suspend" and found:
-        values["suspended"] = 0  # a row that is not deleted opens the account again, and no line of the log says so
+        values["suspended"] = 0  # a row that is not deleted reactivates the account, without a log line
     elif settings.delete_mode == "keep" and row.get("suspended"):
         values["suspended"] = int(row["suspended"] != "0")
     return values
@@ -82,7 +82,7 @@ def _store(
         if definition["datatype"] == "date" and value:
             found = day(value, settings.date_format)
             if found is None:
-                continue  # without a word
+                continue  # silently
             data = noon(found)
         elif definition["datatype"] == "checkbox" and value:
             data = "0" if value == "0" else "1"

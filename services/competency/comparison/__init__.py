@@ -1,1 +1,1 @@
-"""What ESR confirmed, against what ESR's next full file shows."""
+"""Compares the completions ESR confirmed with ESR's next full file."""

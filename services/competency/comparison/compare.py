@@ -1,8 +1,8 @@
-"""Whether a full file of ESR shows what ESR confirmed. No I/O here.
+"""Checks that an ESR full file contains the completions ESR confirmed. No I/O.
 
-ESR confirms that it loaded a completion and names the competency element it became. A full file shows every element,
-so one that is newer than the confirmation has to show this one: with the day it was achieved, and with the expiry that
-was sent, where one was sent (ESR works it out where none was).
+ESR confirms that it loaded a completion and names the resulting competency element. A full file lists every element, so
+a file newer than the confirmation must contain it, with the achievement date and any expiry that was sent. ESR
+calculates the expiry if none was sent.
 """
 
 from collections.abc import Iterable, Sequence
@@ -15,12 +15,12 @@ from services.competency.meaning.learning import Element
 Kind = Literal["missing", "other_day", "other_expiry"]
 
 NOT_LOADED: Final = frozenset({"B209"})
-"""Warnings with which ESR confirms and yet keeps what it had."""
+"""Warning codes with which ESR confirms a record but does not change its data."""
 
 
 @dataclass(frozen=True, slots=True)
 class Confirmed:
-    """A completion that ESR confirmed, and as what. Days are ISO; ``expires_on`` empty: ESR works it out."""
+    """A completion that ESR confirmed. Dates are ISO; an empty ``expires_on`` means ESR calculates it."""
 
     person_id: str
     key: str
@@ -34,7 +34,7 @@ class Confirmed:
 
 @dataclass(frozen=True, slots=True)
 class Shown:
-    """An element, and the number of the newest file that shows it."""
+    """An element and the number of the newest file that contains it."""
 
     file_no: int
     element: Element
@@ -42,7 +42,7 @@ class Shown:
 
 @dataclass(frozen=True, slots=True)
 class Difference:
-    """Where the full file shows something else. ``held`` tells what it shows, in ids and dates."""
+    """A mismatch with the full file. ``held`` describes the file's record, using only IDs and dates."""
 
     confirmed: Confirmed
     kind: Kind
@@ -50,9 +50,9 @@ class Difference:
 
 
 def compare(confirmed: Sequence[Confirmed], shown: Iterable[Shown], file_no: int) -> list[Difference]:
-    """Return what the full file ``file_no`` does not show as ESR confirmed it, of one person.
+    """Return one person's confirmed completions that are missing or different in full file ``file_no``.
 
-    An element that an older file showed last is not in it.
+    An element last seen in an older file counts as missing.
     """
     held = [one.element for one in shown if one.file_no >= file_no and one.element.achieved]
     found = (_difference(one, held) for one in confirmed)

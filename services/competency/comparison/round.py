@@ -1,6 +1,6 @@
-"""Compares each full file with what ESR confirmed before it was made, and tells of the differences.
+"""Compares each full file with ESR's earlier confirmations and publishes the differences.
 
-Who has left is not always in a full file. So it is compared when everything is known that ``people`` made of it.
+Leavers are not always in a full file, so the comparison waits for all of the file's events from ``people``.
 """
 
 from collections.abc import Sequence
@@ -29,7 +29,7 @@ log = structlog.get_logger(__name__)
 
 
 class Comparing:
-    """Takes full files that are wholly accounted for, one at a time."""
+    """Compares completed full files, one at a time."""
 
     def __init__(self, work: Work) -> None:
         self._work = work
@@ -37,7 +37,7 @@ class Comparing:
         self.heard = Heard(people.SCHEMA, {"people"})
 
     async def on_events(self, unit: Unit, messages: Sequence[Message], heard: Sequence[events.Event]) -> None:
-        """Queue those of completed files that are full files of the feed, and note which events were heard."""
+        """Queue the feed's completed full files, and record the events received for the barrier."""
         said = [one for one in heard if isinstance(one, events.FileCompleted)]
         full = [one for one in said if one.mode == "full" and one.cause.stream == "feed" and one.shows]
         await store.queue(
@@ -49,12 +49,12 @@ class Comparing:
                 for one in full
             ],
         )
-        # A full file tells everything anew, so it is compared whatever became of the file before it.
+        # A full file is a complete snapshot, so it does not depend on the previous file.
         by_themselves = [msgspec.structs.replace(one, previous=0) for one in said]
         await self.heard.note(unit.connection, messages, by_themselves)
 
     async def run(self) -> int:
-        """Compare the full file that waits longest; return 1 when there was one."""
+        """Compare the oldest pending full file. Return 1 if there was one, otherwise 0."""
         async with self._work.unit() as unit:
             await self.heard.open(unit.connection, self._work.metrics)
             due = await store.take(unit.connection)

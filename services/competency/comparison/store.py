@@ -1,4 +1,4 @@
-"""The SQL of comparing: which full files are to be compared, what ESR confirmed, and what was found."""
+"""Queries for comparisons: pending full files, confirmed completions and the differences found."""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -16,7 +16,7 @@ from services.competency.schema import COMPARISONS, DIFFERENCES, GATES
 
 @dataclass(frozen=True, slots=True)
 class Due:
-    """A full file that waits to be compared. ``shows``: the moment up to which it tells."""
+    """A full file waiting to be compared. ``snapshot_at`` is the time up to which it reflects ESR."""
 
     vpd: str
     file: str
@@ -25,14 +25,14 @@ class Due:
 
 
 async def queue(connection: AsyncConnection, files: Sequence[Due]) -> None:
-    """Have full files compared; one that was queued before stays as it is."""
+    """Queue full files for comparison, ignoring any already queued."""
     for one in files:
         row = insert(COMPARISONS).values(vpd=one.vpd, file_no=one.file_no, file=one.file, shows=one.shows)
         await connection.execute(row.on_conflict_do_nothing())
 
 
 async def take(connection: AsyncConnection) -> Due | None:
-    """Lock the oldest full file that may be compared, one that no other replica has taken; None when there is none."""
+    """Lock and return the oldest ready full file that no other replica has claimed, or None."""
     gate = (GATES.c.vpd == COMPARISONS.c.vpd) & (GATES.c.stream == "feed") & (GATES.c.upto >= COMPARISONS.c.file_no)
     query = select(COMPARISONS).where(COMPARISONS.c.compared_at.is_(None), exists().where(gate))
     query = query.order_by(COMPARISONS.c.vpd, COMPARISONS.c.file_no).limit(1).with_for_update(skip_locked=True)
@@ -42,16 +42,16 @@ async def take(connection: AsyncConnection) -> Due | None:
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """What ESR confirmed of some people, by person. ``last``: the last person looked at; None: there are no more."""
+    """A page of confirmed completions by person. ``last`` is the cursor, or None when there are no more."""
 
     confirmed: dict[str, list[Confirmed]]
     last: str | None
 
 
 async def confirmed(connection: AsyncConnection, due: Due, after: str, people: int) -> Page:
-    """Return what ESR confirmed before the file was made of the next ``people`` after a person ID.
+    """Return the completions confirmed before the file was created, for the next ``people`` after a person ID.
 
-    Of each completion the last item that was loaded counts, unless it was given back since.
+    The last item loaded for each completion counts, unless it has since been withdrawn.
     """
     said = {"vpd": due.vpd, "shows": due.shows, "after": after, "people": people, "not_loaded": sorted(NOT_LOADED)}
     found: dict[str, list[Confirmed]] = defaultdict(list)
@@ -69,7 +69,7 @@ async def confirmed(connection: AsyncConnection, due: Due, after: str, people: i
 async def finish(
     connection: AsyncConnection, due: Due, compared: int, found: Sequence[Difference], moment: datetime
 ) -> None:
-    """Store what a comparison came to."""
+    """Store the result of a comparison."""
     for start in range(0, len(found), 1000):
         await connection.execute(
             insert(DIFFERENCES),
@@ -94,7 +94,7 @@ async def finish(
 
 
 async def listing(connection: AsyncConnection, vpd: str, limit: int) -> dict[str, Any]:
-    """Return the last comparison of a trust: how much was compared, what differs, and the first of the differences."""
+    """Return a trust's latest comparison: totals, counts by kind and the first differences."""
     query = select(COMPARISONS).where(COMPARISONS.c.vpd == vpd, COMPARISONS.c.compared_at.is_not(None))
     last = (await connection.execute(query.order_by(COMPARISONS.c.file_no.desc()).limit(1))).first()
     if last is None:
@@ -136,4 +136,4 @@ WHERE last.change <> 'withdrawal' AND last.heard_at < :shows AND NOT last.code =
     AND last.achieved_on <> '' AND d.verdict = 'to_esr' AND p.state IN ('employee', 'applicant')
 ORDER BY last.person_id, last.key
 """)
-"""People who have left are not always in a full file. What was changed since is compared by what was confirmed last."""
+"""Excludes leavers, who are not always in a full file. A completion changed since is compared as last confirmed."""

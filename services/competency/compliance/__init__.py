@@ -1,1 +1,1 @@
-"""Compliance: who needs which competence, who holds it, and until when; figures with the people behind them."""
+"""Compliance reporting: who needs each competence, who holds it and until when."""

@@ -1,4 +1,4 @@
-"""API of compliance: figures and the people behind them, as JSON, CSV or XLSX."""
+"""The compliance API: statistics and the people they count, as JSON, CSV or XLSX."""
 
 import asyncio
 from typing import Annotated, Final
@@ -65,7 +65,7 @@ def _settings(config: BridgeConfig, vpd: str) -> ComplianceSettings:
 
 
 def _choose_format(accept: str) -> Format:
-    """Return the first form that the header names that there is; JSON where anything will do. 406 where none will."""
+    """Return the first supported format in the Accept header: JSON for a wildcard, 406 if none is supported."""
     named = [one.partition(";")[0].strip().lower() for one in accept.split(",") if one.strip()]
     for one in named:
         for form, media in MEDIA.items():

@@ -1,4 +1,4 @@
-"""Figures and lists of compliance on a day, each by one statement over what is stored."""
+"""Compliance statistics and lists for a date, each computed by a single SQL statement."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -18,7 +18,7 @@ from shared.config.compliance import ComplianceSettings
 
 @dataclass(frozen=True, slots=True)
 class Asked:
-    """Which people and requirements are looked at, on which day; None: all of them, empty: those without any."""
+    """The date, people and requirements to report on. None matches all; empty matches those with no value."""
 
     day: date
     organisation: str | None = None
@@ -33,9 +33,9 @@ async def figures(
 ) -> dict[str, Any]:
     """Count requirements by status, for the whole trust and for each organisation, staff group or subject.
 
-    Keys: ``day``, ``by``, ``rows`` and ``total``. Of each row ``key``, ``name``, ``people`` (of whom something is
-    required), ``lacking_people`` (of whom something is expired or never achieved), ``required`` (the sum of the
-    statuses), ``valid`` (all statuses but expired and never), ``percent`` (valid of required) and each status.
+    Keys: ``day``, ``by``, ``rows`` and ``total``. Each row has ``key``, ``name``, ``people`` (with any requirement),
+    ``lacking_people`` (with one expired or never achieved), ``required`` (the sum of the statuses), ``valid`` (all
+    statuses except expired and never), ``percent`` (valid out of required) and each status.
     """
     said, titles = await question(connection, vpd, settings, asked)
     rows: list[dict[str, Any]] = []
@@ -60,10 +60,10 @@ async def people(
     reveal: bool = False,
     limit: int = MOST_PEOPLE,
 ) -> dict[str, Any]:
-    """List who stands behind a figure: a row for each person and requirement, what ran out longest ago first.
+    """List a row for each person and requirement with a status, earliest expiry first.
 
-    Keys: ``day``, ``status``, ``total`` (all there are), ``rows`` (up to ``limit``). Names only with ``reveal``. An
-    ``expires_on`` of None is that of what does not expire, or was never achieved.
+    Keys: ``day``, ``status``, ``total`` (all matches) and ``rows`` (up to ``limit``). Names need ``reveal``.
+    ``expires_on`` is None if the competence does not expire or was never achieved.
     """
     said, titles = await question(connection, vpd, settings, asked)
     said |= {"statuses": list(CHOICES[status]), "most": limit}
@@ -80,7 +80,7 @@ async def people(
 async def question(
     connection: AsyncConnection, vpd: str, settings: ComplianceSettings, asked: Asked
 ) -> tuple[dict[str, Any], dict[str, str]]:
-    """Return what the statements are asked with, and the titles of subjects and of requirements by number."""
+    """Return the SQL parameters, and the titles of subjects and of requirements by number."""
     await connection.execute(_PLAN)
     definitions = await competency.definitions(connection, vpd)
     required = await store.required_by_esr(connection, vpd)
@@ -123,7 +123,7 @@ def _entry(row: dict[str, Any], titles: Mapping[str, str], *, reveal: bool) -> d
 
 
 _PLAN: Final = text("SET LOCAL enable_nestloop = off")
-"""For the transaction: the planner guesses the steps too small, and would loop over everybody for each requirement."""
+"""Applies to the transaction. The planner underestimates rows and would scan all staff for each requirement."""
 
 NEEDED: Final = """
 WITH n AS (

@@ -25,7 +25,7 @@ from shared.facts import Fact
 
 
 class Holding(msgspec.Struct, frozen=True, order=True, gc=False):
-    """A competence held from a day on, to ``expires_on`` inclusive; None: for ever."""
+    """A competence held from ``achieved_on`` to ``expires_on`` inclusive. None means it never expires."""
 
     competence_id: str
     achieved_on: date
@@ -33,9 +33,9 @@ class Holding(msgspec.Struct, frozen=True, order=True, gc=False):
 
 
 def held_by(facts: Iterable[Fact], catalogue: Catalogue, decided: Mapping[tuple[str, str], Decision]) -> list[Holding]:
-    """Return what a person holds: one record for each competence and day that may count, in order.
+    """Return a person's holdings in order, one for each competence and date that can count.
 
-    ``facts`` are the person's, live; ``decided`` is what ``decide`` made of them.
+    ``facts`` are the person's live facts and ``decided`` is the result of ``decide`` for them.
     """
     found: dict[tuple[str, date], set[date | None]] = defaultdict(set)
     for one in (*_in_esr(decided.values(), catalogue), *_in_lms(facts, catalogue)):
@@ -55,7 +55,7 @@ def _in_esr(decisions: Iterable[Decision], catalogue: Catalogue) -> Iterator[Hol
 
 
 def _lasts(one: Decision, day: date, catalogue: Catalogue) -> bool:
-    """Whether what has no last day counts for ever, not only because its renewal period cannot be read."""
+    """Whether a record without an expiry really never expires, rather than having an unreadable period."""
     definition = catalogue.find(one.competence_id, one.competence_name)
     return definition is None or catalogue.esr_expiry(definition, day).known
 

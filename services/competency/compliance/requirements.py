@@ -1,7 +1,7 @@
-"""What is required of whom, and which competences meet it. No I/O here.
+"""Works out who needs which training and which competences meet each requirement. No I/O.
 
-Requirements come from ESR (competency elements of type ``REQUIREMENT``, of a position, an organisation, one person, or
-of everybody) or from the trust's rules in ``bridge.yaml``; without any rule, from the CSTF: its eleven subjects.
+Requirements come from ESR (``REQUIREMENT`` competency elements for a position, an organisation, a person or everyone)
+or from the trust's rules in ``bridge.yaml``. Without rules, the eleven CSTF subjects apply.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -21,7 +21,7 @@ _NO: Final = ("N", "NO")
 
 
 class EsrRequirement(msgspec.Struct, frozen=True, kw_only=True):
-    """A requirement as ESR states it (``CM`` record). ``essential_flag`` N: a wish only."""
+    """An ESR requirement (``CM`` record). An ``essential_flag`` of N means it is optional."""
 
     competency_name: str
     competence_id: str = ""
@@ -34,14 +34,15 @@ class EsrRequirement(msgspec.Struct, frozen=True, kw_only=True):
     essential_flag: str = ""
 
     def runs(self, day: date) -> bool:
-        """Whether it is in force on ``day``, its first and last day included."""
+        """Whether the requirement applies on ``day``. Both end dates are inclusive."""
         return (self.date_from is None or self.date_from <= day) and (self.date_to is None or day <= self.date_to)
 
     @property
     def of_whom(self) -> str:
-        """The trait of those it is about: the closest that it names. Empty for a job: no record says who has it.
+        """The most specific trait that the requirement names.
 
-        One that names nobody is the whole employer's (Oracle's core competences).
+        Empty for a job, because no record links people to jobs. A requirement that names nobody applies to everyone
+        (Oracle's core competences).
         """
         for kind, value in (
             ("person", self.person_id),
@@ -55,7 +56,7 @@ class EsrRequirement(msgspec.Struct, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True, order=True)
 class Need:
-    """Whoever has this trait needs this. ``by_esr``: and nothing that the trust's rules say."""
+    """A target required of everyone with a trait. ``by_esr`` means it replaces the trust's rules for them."""
 
     trait: str
     target: Target
@@ -63,7 +64,7 @@ class Need:
 
 
 class Requirements:
-    """What is required in a trust on a day, and what meets it."""
+    """A trust's requirements on a date, and the competences that meet them."""
 
     def __init__(
         self,
@@ -72,7 +73,7 @@ class Requirements:
         definitions: Mapping[str, Definition],
         day: date,
     ) -> None:
-        """Put together what ESR requires and what the trust's rules say, as the trust wants it."""
+        """Combine ESR's requirements and the trust's rules according to the trust's settings."""
         self._settings = settings
         self._definitions = definitions
         ordered = sorted(definitions.values(), key=lambda one: (one.date_from, one.competence_id))
@@ -81,7 +82,7 @@ class Requirements:
         self.targets = sorted({one.target for one in self.needs})
 
     def met_by(self) -> list[tuple[Target, str]]:
-        """Return which competence, by its ID, meets which target; ended versions do as long as they last."""
+        """Return (target, competence ID) pairs where the competence meets the target, including ended versions."""
         higher = self._settings.higher_levels
         known = [(one.competence_id, one.skill) for one in self._definitions.values()]
         return sorted(
@@ -92,9 +93,10 @@ class Requirements:
         )
 
     def implied(self) -> list[tuple[Target, Target]]:
-        """Return pairs of which the first is met by whoever meets the second: who needs both needs the second only.
+        """Return (general, specific) pairs where meeting the second also meets the first.
 
-        So a subject that everybody needs at any level is not counted twice for those who need it at level 2.
+        A person who needs both is counted only for the second, so a subject required of everyone at any level is not
+        counted twice for those who need level 2.
         """
         pairs = {
             (one, other) for one in self.targets for other in self.targets if one != other and self._met(one, other)
@@ -130,7 +132,7 @@ class Requirements:
         return self._target(rule.competence_id, rule.competence)
 
     def _target(self, competence_id: str, name: str) -> Target:
-        """A competence of the CSTF stands for its subject, level and topic, so that a new version of it will do."""
+        """Return the target. A CSTF competence maps to its subject, level and topic, so any version meets it."""
         definition = self._definitions.get(competence_id) if competence_id else self._by_name.get(name)
         name = definition.competence_name if definition else name
         skill = subject_of(name)
@@ -140,7 +142,7 @@ class Requirements:
 
 
 def traits_of(rule: ComplianceRule) -> Sequence[str]:
-    """Return the traits of those a rule is about; any of them will do."""
+    """Return the traits that a rule applies to. Any one of them matches."""
     lists = {
         "position": rule.positions,
         "organisation": rule.organisations,

@@ -1,4 +1,4 @@
-"""Compliance figures and lists as CSV and XLSX. No I/O here."""
+"""Exports compliance statistics and lists as CSV and XLSX. No I/O."""
 
 from collections.abc import Mapping, Sequence
 from datetime import date
@@ -26,7 +26,7 @@ Row = Mapping[str, Any]
 
 
 def rows_of(said: Mapping[str, Any]) -> tuple[tuple[str, ...], Sequence[Row]]:
-    """Return columns and rows of what ``figures`` or ``people`` answered; the total is the last row."""
+    """Return the columns and rows of a statistics or people report. Any total is the last row."""
     if "total" in said and isinstance(said["total"], Mapping):
         return FIGURES, [*said["rows"], {**said["total"], "key": "", "name": "total"}]
     named = any("name" in row for row in said["rows"])
@@ -34,20 +34,20 @@ def rows_of(said: Mapping[str, Any]) -> tuple[tuple[str, ...], Sequence[Row]]:
 
 
 def as_csv(said: Mapping[str, Any]) -> str:
-    """Return an answer as CSV (RFC 4180) with a header row."""
+    """Return a report as CSV (RFC 4180) with a header row."""
     columns, rows = rows_of(said)
     return write_csv([columns, *([row[column] for column in columns] for row in rows)])
 
 
 def as_xlsx(said: Mapping[str, Any]) -> bytes:
-    """Return an answer as a workbook of one sheet, named after the day; dates are dates and numbers are numbers."""
+    """Return a report as a workbook with one sheet named after the date, using typed date and number cells."""
     columns, rows = rows_of(said)
     cells = [[_to_cell(column, row[column]) for column in columns] for row in rows]
     return write_xlsx([Sheet(str(said["day"]), columns, cells)], date_format="yyyy-mm-dd")
 
 
 def written_as(said: Mapping[str, Any], form: Format) -> bytes:
-    """Return an answer as the bytes of a CSV (UTF-8) or XLSX file."""
+    """Return a report as the bytes of a CSV (UTF-8) or XLSX file."""
     return as_xlsx(said) if form == "xlsx" else as_csv(said).encode()
 
 

@@ -1,6 +1,6 @@
-"""What compliance has to know of a person: which requirements may be about them, and where they are counted.
+"""The details of a person that compliance needs: which requirements apply and where they are counted.
 
-No I/O here. A person is described by *traits*, plain texts that requirements name: ``position:4001``.
+No I/O. A person is described by *traits*, strings that requirements refer to, such as ``position:4001``.
 """
 
 from collections.abc import Iterable, Iterator
@@ -15,11 +15,11 @@ EVERYONE: Final = "everyone:"
 
 
 class Staff(msgspec.Struct, frozen=True, gc=False):
-    """A person's record. Without traits nothing is required of them, and they are not counted."""
+    """A person's compliance record. A person without traits has no requirements and is not counted."""
 
     person_id: str
     human: str
-    """Person ID of the record that stands for this human: all records of one human count once, together."""
+    """Person ID of the primary record. Duplicate records of one person are counted together."""
     traits: tuple[str, ...]
     revision: int = 0
     employee_number: str = ""
@@ -31,16 +31,15 @@ class Staff(msgspec.Struct, frozen=True, gc=False):
 
 
 def trait(kind: str, value: str) -> str:
-    """Return a trait; upper and lower case make no difference."""
+    """Return a case-insensitive trait."""
     return f"{kind}:{value.strip().casefold()}"
 
 
 def staff_of(person: Person) -> Staff:
-    """Return what ``people`` told of somebody as compliance needs it.
+    """Convert a person from the ``people`` service into a compliance record.
 
-    Applicants, leavers and who is out of scope have no traits. Maternity leave and the like change nothing: they are
-    employees. People who are no staff have the trait of their kind only, so that only a rule that names it is about
-    them.
+    Applicants, leavers and people out of scope have no traits. Employees on maternity or similar leave keep theirs.
+    Non-staff have only the trait of their kind, so only rules that name it apply to them.
     """
     return Staff(
         person_id=person.person_id,

@@ -1,15 +1,17 @@
-"""Where a requirement stands on a day. No I/O here.
+"""The status of a requirement on a date. No I/O.
 
-Only dates are stored; what they come to is worked out when somebody asks, so no night has to pass and any day will do.
-``figures.py`` says the same in SQL, and a test holds the two together.
+Only dates are stored and the status is computed on request, so any date works without a nightly job. ``reports.py``
+implements the same rules in SQL, and a test checks that they agree.
 """
 
 from datetime import date
 from typing import Final, Literal
 
 Status = Literal["compliant", "due_30", "due_60", "due_90", "expired", "never"]
-"""``compliant``: valid for more than 90 days, or for ever. ``due_30``, ``due_60``, ``due_90``: valid, and runs out in 0
-to 30, 31 to 60, 61 to 90 days. ``expired``: ran out. ``never``: nothing was ever achieved. Each excludes the others."""
+"""The statuses are mutually exclusive. ``compliant``: valid for more than 90 days, or never expires.
+
+``due_30``, ``due_60``, ``due_90``: expires in 0 to 30, 31 to 60 or 61 to 90 days. ``never``: never achieved.
+"""
 
 STATUSES: Final[tuple[Status, ...]] = ("compliant", "due_30", "due_60", "due_90", "expired", "never")
 
@@ -22,13 +24,13 @@ CHOICES: Final[dict[str, tuple[Status, ...]]] = {
 }
 
 FOR_EVER: Final = date.max
-"""The expiry of what does not expire."""
+"""The expiry date of training that does not expire."""
 
 
 def status_on(day: date, expires: date | None) -> Status:
-    """Return where a requirement stands on ``day``; ``expires`` is the best expiry held, None when nothing is.
+    """Return a requirement's status on ``day``, given the latest expiry held (None if never achieved).
 
-    The expiry day itself is the last valid day, as the *Date To* of an achievement in ESR is.
+    The expiry date is the last valid day, like an achievement's *Date To* in ESR.
     """
     if expires is None:
         return "never"

@@ -1,4 +1,4 @@
-"""The SQL that keeps the read model: what people hold, and what has to be known of them."""
+"""Queries that maintain the compliance read model: staff details and their holdings."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
@@ -17,7 +17,7 @@ PersonKey = tuple[str, str]
 
 
 async def learn(connection: AsyncConnection, people: Mapping[PersonKey, Person]) -> None:
-    """Note what ``people`` said of people; a newer revision wins."""
+    """Store people's details from the ``people`` service. The highest revision wins."""
     ordered = sorted(people)
     rows = [staff_of(people[key]) for key in ordered]
     said: dict[str, Any] = {
@@ -33,7 +33,7 @@ async def learn(connection: AsyncConnection, people: Mapping[PersonKey, Person])
 
 
 async def keep(connection: AsyncConnection, holdings: Mapping[PersonKey, Sequence[Holding]]) -> None:
-    """Store what people hold in place of what they held; the caller holds the locks on them."""
+    """Replace these people's holdings. The caller must hold their locks."""
     if not holdings:
         return
     people = sorted(holdings)
@@ -51,7 +51,7 @@ async def keep(connection: AsyncConnection, holdings: Mapping[PersonKey, Sequenc
 
 
 async def required_by_esr(connection: AsyncConnection, vpd: str) -> Iterable[EsrRequirement]:
-    """Return the requirements that ESR has stated and not deleted."""
+    """Return ESR's requirements, excluding deleted ones."""
     rows = await connection.execute(_REQUIRED, {"vpd": vpd})
     return [msgspec.convert(row.data, EsrRequirement) for row in rows]
 
@@ -92,7 +92,7 @@ INSERT INTO competency.holdings AS held (vpd, person_id, competence_id, achieved
 ON CONFLICT (vpd, person_id, competence_id, achieved_on) DO UPDATE SET expires_on = excluded.expires_on
 WHERE held.expires_on IS DISTINCT FROM excluded.expires_on
 """)
-"""A row stays where it is while its person is locked, so that ``ctid`` finds it; a join may read the whole table."""
+"""Deletes by ``ctid``, which is stable while the person is locked. A join could scan the whole table."""
 
 _REQUIRED: Final = text("""
 SELECT f.data FROM competency.facts f LEFT JOIN competency.deletions d USING (vpd, entity, key)

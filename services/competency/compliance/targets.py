@@ -1,4 +1,4 @@
-"""What can be required, a subject of the CSTF at a level or at any, or a competence; what meets it. No I/O here."""
+"""Requirement targets (a CSTF subject and optional level, or a competence) and what meets them. No I/O."""
 
 import re
 from dataclasses import dataclass
@@ -14,32 +14,32 @@ _BASIC: Final = (1, 2)
 
 @dataclass(frozen=True, slots=True, order=True)
 class Target:
-    """One thing that is required. ``subject`` is of the CSTF, or the competence itself, which has no levels."""
+    """A required item. ``subject`` is a CSTF subject, or the name of another competence, which has no levels."""
 
     subject: str
     level: str = ""
-    """Empty: any will do."""
+    """Empty matches any level."""
     topic: str = ""
-    """Further words of a competence's name, in lower case; empty: any will do."""
+    """Any further words in the competence's name, in lower case. Empty matches any topic."""
     competence_id: str = ""
-    """Of a competence that is not of the CSTF, where ESR has defined it."""
+    """The ID of a non-CSTF competence, if ESR has defined it."""
 
     @property
     def subject_title(self) -> str:
-        """The subject in words."""
+        """The subject's display name."""
         return _TITLES.get(self.subject, self.subject)
 
     @property
     def title(self) -> str:
-        """The whole in words."""
+        """The display name, including level and topic."""
         level = f"level {self.level}" if self.level else ""
         return ", ".join(part for part in (self.subject_title, level, self.topic) if part)
 
 
 def meets(skill: CoreSkill, target: Target, *, higher_levels: bool) -> bool:
-    """Whether a competence of the CSTF meets a target: same subject, the level within its levels, same topic.
+    """Whether a CSTF competence has the target's subject and topic and covers its level.
 
-    With ``higher_levels`` a higher level of the subject does too, whatever its topic.
+    With ``higher_levels``, a higher level of the subject also meets it, whatever its topic.
     """
     if skill.subject != target.subject:
         return False
@@ -55,7 +55,7 @@ def meets(skill: CoreSkill, target: Target, *, higher_levels: bool) -> bool:
 
 
 def levels_of(level: str) -> tuple[int, int] | None:
-    """Return the lowest and highest level that a text names; None when it names none."""
+    """Return the lowest and highest level in a string, or None if it has none."""
     if level == "basic":
         return _BASIC
     found = _RANGE.fullmatch(level)

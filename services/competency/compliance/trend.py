@@ -1,7 +1,7 @@
-"""How the share of valid training has gone, month by month, and where it goes if nobody learns anything.
+"""The monthly share of valid training, with a forecast that assumes no further training.
 
-Everything is worked out from what is stored today, so a trust sees its past on the first day. It is the past of those
-who work there today: somebody counts from their day of hire on, and who has left does not count.
+It is computed from current data, so a trust has a history from its first day. It covers current staff only: each person
+counts from their hire date, and leavers are excluded.
 """
 
 from datetime import date
@@ -15,16 +15,16 @@ from services.competency.renewal.periods import Period, Unit
 from shared.config.compliance import ComplianceSettings
 
 AHEAD: Final = 3
-"""Months that are foretold."""
+"""Number of months to forecast."""
 
 
 async def trend(
     connection: AsyncConnection, vpd: str, settings: ComplianceSettings, asked: Asked, months: int
 ) -> dict[str, Any]:
-    """Return for one day of each month how many requirements are valid, by what is required on the day asked about.
+    """Count the valid requirements on one day of each month, using the requirements of the report date.
 
-    Keys: ``day``, ``target_percent`` and ``months``; of each month ``day``, ``required``, ``valid``, ``percent``, and
-    ``ahead`` for those after the day asked about.
+    Keys: ``day``, ``target_percent`` and ``months``. Each month has ``day``, ``required``, ``valid``, ``percent`` and
+    ``ahead`` (true after the report date).
     """
     said, _ = await question(connection, vpd, settings, asked)
     rows = await connection.execute(_TREND, said | {"days": days_around(asked.day, months)})
@@ -46,7 +46,7 @@ async def trend(
 
 
 def days_around(day: date, months: int) -> list[date]:
-    """Return a day of each month: as many as asked before ``day``, ``day`` itself, and some after it."""
+    """Return one date per month: ``months`` before ``day``, ``day`` itself, and the forecast months."""
     before = [Period(back, Unit.MONTH).before(day) for back in range(months, 0, -1)]
     return [*before, day, *(Period(on, Unit.MONTH).after(day) for on in range(1, AHEAD + 1))]
 
@@ -73,5 +73,4 @@ _TREND: Final = text(f"""
 SELECT d.day, CAST(coalesce(sum(c.required), 0) AS int) AS required, CAST(coalesce(sum(c.valid), 0) AS int) AS valid
 FROM unnest(CAST(:days AS date[])) AS d(day) LEFT JOIN changes c ON c.day <= d.day GROUP BY 1 ORDER BY 1
 """)  # noqa: S608 - made of constants
-"""Days on which something begins or ends are counted first: to look at each requirement on each day takes ten seconds
-for 20,000 people."""
+"""Aggregates start and end dates first: checking each requirement on each date takes 10 seconds for 20,000 people."""

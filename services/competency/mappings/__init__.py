@@ -1,1 +1,1 @@
-"""What stands for what: mappings as versions, drafted, checked, previewed and put into force."""
+"""Versioned mappings between competences and certifications: draft, validate, preview and apply."""

@@ -1,4 +1,4 @@
-"""What is wrong, or worth a look, in a trust's mappings. No I/O here."""
+"""Finds errors and warnings in a trust's mappings. No I/O."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
@@ -12,12 +12,12 @@ from services.competency.meaning.catalogue import Catalogue, Definition, kind_of
 from shared.config.mappings import MappingCode, Row
 
 Numbered = tuple[int, Row, Definition | None]
-"""A mapping with its number, from 1, and the definition it is about."""
+"""A mapping with its 1-based number and its definition."""
 
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One thing found. ``rows`` are the numbers of the mappings it is about, from 1."""
+    """An error or warning. ``rows`` holds the 1-based numbers of the mappings concerned."""
 
     code: MappingCode
     sentence: str
@@ -25,18 +25,18 @@ class Finding:
 
     @property
     def forbids(self) -> bool:
-        """Whether the mappings cannot be applied like that."""
+        """Whether this finding prevents the mappings from being applied."""
         return self.code.startswith("ME")
 
     def as_json(self) -> dict[str, Any]:
-        """Return the finding for people and programs."""
+        """Return the finding as JSON, with advice added to the message."""
         level = "error" if self.forbids else "warning"
         said = f"{self.sentence}. {self.code.advice}"
         return {"code": str(self.code), "level": level, "mappings": list(self.rows), "sentence": said}
 
 
 def check(catalogue: Catalogue, day: date) -> list[Finding]:
-    """Return everything found, errors first; ``day`` is the business day."""
+    """Return all findings on the business ``day``, errors first."""
     rows = [(number, row, catalogue.defined(row)) for number, row in enumerate(catalogue.said.mappings, start=1)]
     found = [
         *_unknown(rows),
@@ -68,7 +68,7 @@ def _overlaps(rows: Iterable[Numbered]) -> Iterator[Finding]:
 
 
 def _circles(rows: list[Numbered]) -> Iterator[Finding]:
-    """ESR's A becomes X, X is told to ESR as B, B becomes Y, and Y is told as A again."""
+    """Find cycles: ESR's A becomes X, X is sent to ESR as B, B becomes Y, and Y is sent as A."""
     steps: dict[str, set[tuple[str, str]]] = defaultdict(set)
     for _, row, definition in rows:
         for _, back, target in rows:
@@ -134,10 +134,10 @@ def _successors(catalogue: Catalogue) -> Iterator[Finding]:
 
 
 def _not_in_lms(rows: Iterable[Numbered], catalogue: Catalogue, day: date) -> Iterator[Finding]:
-    """Compare with what the LMS tells of its certifications, where it does.
+    """Check the mappings against the LMS's list of certifications, if it provides one.
 
-    One that is gone may go on standing in mappings that have ended: they tell what was. An LMS without renewals lists
-    what can be rated, and what people complete there is something else.
+    A mapping that has ended may still name a deleted certification. An LMS without renewals lists only what can be
+    rated, which is not what people complete there.
     """
     if catalogue.listed is None:
         return

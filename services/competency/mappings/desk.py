@@ -1,4 +1,4 @@
-"""What operators do with mappings: draft, check, preview, apply, undo. Everything is written down with who and why."""
+"""Operator commands for mappings: draft, check, preview, apply and undo. Each change is audited."""
 
 from collections.abc import Collection
 from datetime import date
@@ -28,7 +28,7 @@ ITSELF: Final = "the bridge"
 
 
 class MappingDesk:
-    """Looks at and changes the mappings of trusts."""
+    """Shows and changes the mappings of trusts."""
 
     def __init__(self, work: Work, deriver: Deriver, facts: FactStore) -> None:
         self._work = work
@@ -36,7 +36,7 @@ class MappingDesk:
         self._preview = Preview(work, facts)
 
     async def show(self, vpd: str) -> dict[str, Any]:
-        """Return the mappings in force, what will be in force later, and the draft."""
+        """Return the active mappings, the scheduled version and the draft."""
         async with self._work.unit() as unit:
             stands = await versions.standing(unit.connection, vpd)
             content = await self._deriver.content(unit, vpd, stands.version)
@@ -50,12 +50,12 @@ class MappingDesk:
         }
 
     async def version(self, vpd: str, number: int) -> dict[str, Any]:
-        """Return what a version says, as JSON of a mapping set; 0: ``bridge.yaml``. Raises DecisionError."""
+        """Return a version's mapping set as JSON. Version 0 is ``bridge.yaml``. Raises DecisionError."""
         async with self._work.unit() as unit:
             return as_json(await self._deriver.content(unit, vpd, number))
 
     async def draft(self, vpd: str, said: MappingSet, who: str, why: str) -> dict[str, Any]:
-        """Begin a draft, or put another content into the one there is. Nothing changes until it is applied."""
+        """Create a draft or replace its content. Nothing changes until it is applied."""
         _needs_a_reason(who, why)
         async with self._work.unit() as unit:
             stands = await versions.lock(unit.connection, vpd)
@@ -63,7 +63,7 @@ class MappingDesk:
         return {"version": number, "mappings": len(said.mappings)}
 
     async def discard(self, vpd: str, who: str, why: str) -> dict[str, Any]:
-        """Throw the draft away. Raises DecisionError when there is none."""
+        """Discard the draft. Raises DecisionError if there is none."""
         _needs_a_reason(who, why)
         async with self._work.unit() as unit:
             await versions.lock(unit.connection, vpd)
@@ -73,7 +73,7 @@ class MappingDesk:
         return {"discarded": draft.version}
 
     async def check(self, vpd: str) -> dict[str, Any]:
-        """Check the draft, or what is in force when there is none."""
+        """Validate the draft, or the active mappings if there is no draft."""
         async with self._work.unit() as unit:
             said, number = await self._looked_at(unit, vpd)
             catalogue = await self._deriver.catalogue(unit, vpd, said)
@@ -85,7 +85,7 @@ class MappingDesk:
         }
 
     async def certifications(self, vpd: str) -> list[dict[str, Any]]:
-        """Return the LMS's certifications, and which competences the draft or what is in force maps to each."""
+        """Return the LMS's certifications, with the competences that the draft or active version maps to each."""
         async with self._work.unit() as unit:
             said, _ = await self._looked_at(unit, vpd)
             found = await listed(unit.connection, vpd) or {}
@@ -95,7 +95,7 @@ class MappingDesk:
         ]
 
     async def proposal(self, vpd: str) -> dict[str, Any]:
-        """Return what the draft, or what is in force, does not map, with the certification that fits each."""
+        """Return the competences that the draft or active version leaves unmapped, each with its best match."""
         async with self._work.unit() as unit:
             said, number = await self._looked_at(unit, vpd)
             catalogue = await self._deriver.catalogue(unit, vpd, said)
@@ -104,7 +104,7 @@ class MappingDesk:
         return {"version": number, **proposal_of(catalogue, known, people, self._work.clock.today())}
 
     async def preview(self, vpd: str, limit: int) -> dict[str, Any]:
-        """Return whom applying the draft would change, and how. Raises DecisionError when there is none."""
+        """Return the people that applying the draft would affect, and how. Raises DecisionError if there is none."""
         async with self._work.unit() as unit:
             stands = await versions.standing(unit.connection, vpd)
             now = await self._deriver.content(unit, vpd, stands.version)
@@ -113,9 +113,9 @@ class MappingDesk:
         return {"version": draft.version, "in_place_of": stands.version, **told}
 
     async def apply(self, vpd: str, who: str, why: str, day: date | None = None) -> dict[str, Any]:
-        """Put the draft into force, today or on a later ``day``; those concerned are decided for again soon.
+        """Activate the draft today or on a later ``day``, and queue the affected people for re-derivation.
 
-        Raises DecisionError when there is no draft, it was begun under another version, or it has errors.
+        Raises DecisionError if there is no draft, it is based on another version, or it has errors.
         """
         _needs_a_reason(who, why)
         async with self._work.unit() as unit:
@@ -136,7 +136,7 @@ class MappingDesk:
         return {"version": draft.version, "from": self._work.clock.today().isoformat(), "people": people}
 
     async def undo(self, vpd: str, who: str, why: str) -> dict[str, Any]:
-        """Go back to the version before, or call off one that is to come. Raises DecisionError when there is none."""
+        """Restore the previous version or cancel a scheduled one. Raises DecisionError if there is neither."""
         _needs_a_reason(who, why)
         async with self._work.unit() as unit:
             stands = await versions.lock(unit.connection, vpd)
@@ -155,7 +155,7 @@ class MappingDesk:
         return {"undone": undone, "version": back, "people": people}
 
     async def begin(self, vpd: str) -> None:
-        """Bring the version into force whose day has come."""
+        """Activate the scheduled version if it is due."""
         async with self._work.unit() as unit:
             stands = await versions.lock(unit.connection, vpd)
             if stands.next_version is None or stands.next_on is None or stands.next_on > self._work.clock.today():
@@ -164,7 +164,7 @@ class MappingDesk:
             await self._note(unit, vpd, "begin", stands.next_version, ITSELF, f"applied for {stands.next_on}")
 
     async def configure(self, vpds: Collection[str]) -> int:
-        """Put what ``bridge.yaml`` says now into force where it has changed; return in how many trusts."""
+        """Store any changes to the mappings in ``bridge.yaml``. Return the number of trusts changed."""
         said = {vpd: self._deriver.said_in_bridge_yaml(vpd) for vpd in vpds}
         async with self._work.reading() as connection:
             noted = await versions.configured(connection, vpds)
@@ -179,9 +179,9 @@ class MappingDesk:
         return len(changed)
 
     async def propose(self, vpd: str) -> int:
-        """Draft mappings for new versions of competences, where ESR ended one and started another; return the draft.
+        """Draft mappings for competences that ESR has replaced with new versions. Return the draft's number, or 0.
 
-        Nothing is proposed over somebody's draft, nor what was discarded before; ``check`` tells of it all the same.
+        This never overwrites a draft or repeats a discarded one. ``check`` still reports the new versions.
         """
         async with self._work.unit() as unit:
             stands = await versions.standing(unit.connection, vpd)
@@ -225,7 +225,7 @@ class MappingDesk:
             raise DecisionError(f"the draft has {len(errors)} errors, the first: {errors[0].code} {errors[0].sentence}")
 
     async def _keep_configured(self, unit: Unit, vpd: str, stands: Standing) -> int:
-        """Store what ``bridge.yaml`` says as the first version, so that it can be gone back to; return its number."""
+        """Store the ``bridge.yaml`` mappings as the first version so that undo can restore them. Return its number."""
         if stands.version != BRIDGE_YAML:
             return stands.version
         said, (who, why) = await self._deriver.content(unit, vpd, BRIDGE_YAML), FIRST
@@ -237,13 +237,13 @@ class MappingDesk:
         return number
 
     async def _bring(self, unit: Unit, vpd: str, old: int, new: int) -> int:
-        """Put a version into force in the place of another; return how many people wait to be decided for again."""
+        """Replace one active version with another. Return the number of people queued for re-derivation."""
         before, then = await self._deriver.content(unit, vpd, old), await self._deriver.content(unit, vpd, new)
         await versions.stand(unit.connection, vpd, Standing(new))
         return await self._decide_again(unit, vpd, before, then)
 
     async def _decide_again(self, unit: Unit, vpd: str, before: MappingSet, then: MappingSet) -> int:
-        """Have those decided for again whom a change of mappings concerns; return how many wait in all."""
+        """Queue the people affected by a change of mappings. Return the trust's queue length."""
         rows = changed_rows(before, then)
         names = names_of(rows, Catalogue(await store.definitions(unit.connection, vpd), then))
         return await queue.enqueue(unit.connection, vpd, names, sorted({row.certification for row in rows}))

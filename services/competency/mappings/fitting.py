@@ -1,7 +1,7 @@
-"""Which of the LMS's certifications fits a competence: by subject, level and period, as names tell them. No I/O here.
+"""Matches competences to LMS certifications by the subject, level and period in their names. No I/O.
 
-Administrators name certifications as they like: *Safeguarding Adults Level 1*, *SGA1*, *Fire (2 yearly)*. What a name
-says counts before what the ID number says. Nothing is mapped by this: a person sees each reason, and decides.
+Administrators name certifications freely: *Safeguarding Adults Level 1*, *SGA1*, *Fire (2 yearly)*. The name takes
+precedence over the ID number. Matches are only suggestions: a person reviews each reason and decides.
 """
 
 import re
@@ -27,7 +27,7 @@ _SUBJECTS: Final[Mapping[str, tuple[str, ...]]] = {
     "safeguarding_adults": ("safeguarding adults", "safeguarding adult", "sga"),
     "safeguarding_children": ("safeguarding children", "safeguarding child", "sgc"),
 }
-"""How people write the subjects of the CSTF: every word of one of these stands in the name, in whatever order."""
+"""Common names for the CSTF subjects. An alias matches if all its words are in the name, in any order."""
 
 _WORD: Final = re.compile(r"[a-z]+|\d+")
 _YEARLY: Final = r"(?!\s*-?\s*(?:y|m|w|d)[a-z]*\b)"
@@ -41,7 +41,7 @@ _FILLING: Final = frozenset({"and", "the", "of", "for", "in", "a", "to", "nhs", 
 
 @dataclass(frozen=True, slots=True)
 class Offer:
-    """A certification of the LMS as a choice; the name and the period are empty where the LMS does not tell them."""
+    """An LMS certification that can be chosen. The name and period are empty if the LMS does not report them."""
 
     idnumber: str
     name: str = ""
@@ -50,31 +50,31 @@ class Offer:
 
 @dataclass(frozen=True, slots=True)
 class Fit:
-    """What was found for a competence. ``sure``: by all that is known it is this certification and no other."""
+    """The best match for a competence. ``sure`` means the match is unambiguous."""
 
     certification: str = ""
     sure: bool = False
     reason: str = "The LMS has no certification whose name fits"
     others: tuple[str, ...] = ()
-    """What else may be meant."""
+    """Other possible matches."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
 class _Rank:
-    """How well a certification fits; the better is greater."""
+    """How well a certification matches. Greater is better."""
 
     level: int
-    """2: the same; 1: it holds the level among others, or there is one level only; 0: its name tells none."""
+    """2: same level; 1: overlapping levels, or the subject has only one; 0: the name has no level."""
     topic: int
     period: int
-    """2: the same; 1: one of them is not known; 0: another."""
+    """2: same period; 1: one of them is unknown; 0: different."""
     alone: int
-    """Fewer subjects in one certification are closer to one competence."""
+    """The negated number of subjects: a certification with fewer is a closer match."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Read:
-    """What a certification's name and ID number say."""
+    """The details parsed from a certification's name and ID number."""
 
     offer: Offer
     subjects: frozenset[str]
@@ -85,15 +85,15 @@ class _Read:
 
 @dataclass(slots=True)
 class Fitting:
-    """Finds what fits among a trust's certifications and competences."""
+    """Finds the best certification for each of a trust's competences."""
 
     offers: Iterable[Offer]
     definitions: Sequence[Definition]
-    """Competences that ESR uses today: they tell which levels and topics a subject has."""
+    """ESR's current competences, which determine each subject's levels and topics."""
     _known: list[_Read] = field(init=False)
 
     def __post_init__(self) -> None:
-        """Read every name once."""
+        """Parse every name once."""
         self._known = [_read(one) for one in self.offers]
 
     def of(self, definition: Definition) -> Fit:
@@ -137,7 +137,7 @@ class Fitting:
         return {one.skill.level for one in self.definitions if one.skill and one.skill.subject == subject}
 
     def _topic(self, definition: Definition, one: _Read) -> int:
-        """Return how many words speak for this topic (``Adult``) rather than another of the level (``Paediatric``)."""
+        """Score the words that indicate this topic (``Adult``) against others at the same level (``Paediatric``)."""
         skill = definition.skill
         if skill is None:
             return 0
@@ -171,7 +171,7 @@ class Fitting:
         return any(other.kind[:2] == skill.kind[:2] and other.kind != skill.kind for other in others if skill)
 
     def _by_name(self, definition: Definition) -> Fit:
-        """Find a certification for a competence that is not of the CSTF: it has the same words in its name."""
+        """Find the certification whose name has the same words as a non-CSTF competence."""
         wanted = _words(definition.competence_name.rstrip("|").rpartition("|")[2])
         same = [one.offer.idnumber for one in self._known if wanted and _words(one.offer.name) == wanted]
         if len(same) != 1:
@@ -209,12 +209,12 @@ def _words(text: str) -> frozenset[str]:
 
 
 def _spoken(wanted: Iterable[str], words: frozenset[str]) -> int:
-    """Return how many words are there, also where they are cut short: ``paed`` for ``paediatric``."""
+    """Count the keywords present, including abbreviations such as ``paed`` for ``paediatric``."""
     return sum(any(one == word or (len(word) > 3 and one.startswith(word)) for word in words) for one in wanted)
 
 
 def _months(period: str) -> int | None:
-    """Return a period in months; None where there is none, or it cannot be told in months."""
+    """Return a period in months, or None if it is missing or not a whole number of months."""
     try:
         said = Period.parse(period)
     except ConfigurationError:

@@ -1,4 +1,4 @@
-"""The SQL of which certifications a trust's LMS has, as it was told last."""
+"""Queries for the latest list of certifications reported by a trust's LMS."""
 
 from collections.abc import Mapping, Sequence
 from typing import Final
@@ -14,7 +14,7 @@ Listed = Mapping[str, ListedCertification]
 
 
 async def listed(connection: AsyncConnection, vpd: str) -> Listed | None:
-    """Return the certifications by id number; None where the LMS has not told of them."""
+    """Return the certifications by ID number, or None if the LMS has not reported them."""
     said = await connection.scalar(select(LISTINGS.c.certifications).where(LISTINGS.c.vpd == vpd))
     return _by_number(said) if said is not None else None
 
@@ -25,7 +25,7 @@ async def seen(connection: AsyncConnection, vpd: str) -> list[str]:
 
 
 async def note(connection: AsyncConnection, said: Sequence[CertificationsListed]) -> dict[str, list[str]]:
-    """Keep the newest list of each trust; return the id numbers of what is new or has other terms, by trust."""
+    """Store each trust's newest list. Return the ID numbers with new or changed renewal terms, by trust."""
     changed: dict[str, list[str]] = {}
     newest = {one.vpd: one for one in sorted(said, key=lambda one: one.number)}
     for vpd, one in sorted(newest.items()):
@@ -44,7 +44,7 @@ def _by_number(said: object) -> Listed:
 
 
 def _terms(one: ListedCertification | None) -> tuple[str, ...] | None:
-    """Return what dates follow from; None where the LMS says nothing of that."""
+    """Return the terms that determine renewal dates, or None if the LMS reports none."""
     if one is None or not one.renewal:
         return None
     return (one.renewal, one.active_period, one.window_period, one.minimum_active_period)

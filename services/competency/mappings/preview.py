@@ -1,4 +1,4 @@
-"""What other mappings would change, worked out on everything stored and applied to nothing."""
+"""Previews the effect of different mappings on the stored data, without changing anything."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
@@ -23,7 +23,7 @@ WAYS: Final = ("to-lms", "to-esr", "evidence")
 
 
 def changed_rows(one: MappingSet, other: MappingSet) -> list[Row]:
-    """Return the mappings that two sets do not share: all of both where rules for all of them differ."""
+    """Return the mappings that differ between two sets, or all of them if their shared rules differ."""
     if one.rules != other.rules:
         return list({*_keyed(one), *_keyed(other)})
     return [*(_keyed(one) - _keyed(other)), *(_keyed(other) - _keyed(one))]
@@ -34,14 +34,14 @@ def _keyed(said: MappingSet) -> set[Row]:
 
 
 class Preview:
-    """Compares what is decided now with what would be, for everyone concerned."""
+    """Compares current decisions with those under other mappings, for everyone affected."""
 
     def __init__(self, work: Work, facts: FactStore) -> None:
         self._work = work
         self._facts = facts
 
     async def of(self, vpd: str, now: MappingSet, then: MappingSet, limit: int) -> dict[str, Any]:
-        """Return who gains and who loses what, up to ``limit`` person IDs for each mapping."""
+        """Return the gains and losses for each mapping, with up to ``limit`` person IDs each."""
         rows, day = changed_rows(now, then), self._work.clock.today()
         people = 0
         gains: dict[Change, list[str]] = defaultdict(list)
@@ -86,12 +86,12 @@ def _compare(
 
 
 def _people(changes: Mapping[Change, Iterable[str]], way: str) -> int:
-    """Return how many people there are in changes of one direction, each counted once."""
+    """Count the distinct people with changes in one direction."""
     return len(set[str]().union(*(ids for change, ids in changes.items() if change[0] == way)))
 
 
 def _effects(decisions: Iterable[Decision]) -> set[Change]:
-    """Return what a person has by these decisions. What ESR holds already is nothing ESR would gain."""
+    """Return the effects of a person's decisions. Records that ESR already holds are not gains for ESR."""
     ways = {"certification": "to-lms", "mirror": "to-lms", "to_esr": "to-esr", "evidence": "evidence"}
     return {
         (ways[one.verdict], one.competence_id, one.competence_name, one.certification)

@@ -1,4 +1,4 @@
-"""What is not mapped yet, each with the certification that fits it. No I/O here."""
+"""Lists unmapped competences, each with its best matching certification. No I/O."""
 
 from collections.abc import Iterable, Mapping
 from datetime import date
@@ -12,10 +12,10 @@ from services.competency.meaning.catalogue import Catalogue, Definition
 
 
 def proposal_of(catalogue: Catalogue, seen: Iterable[str], people: Mapping[str, int], day: date) -> dict[str, Any]:
-    """Return the certifications to choose from, and each competence without a mapping with what fits it.
+    """Return the certifications to choose from, and each unmapped competence with its best match.
 
-    ``seen``: ID numbers that completions name; ``people``: how many hold each competence, by id. ``listed`` in the
-    answer: whether the LMS itself has told which certifications there are.
+    ``completed_idnumbers`` come from completions. ``people`` counts the holders of each competence, by ID. ``listed``
+    in the result is whether the LMS reported its certifications.
     """
     offers = _offers(catalogue, seen)
     return {
@@ -26,16 +26,16 @@ def proposal_of(catalogue: Catalogue, seen: Iterable[str], people: Mapping[str, 
 
 
 def _offers(catalogue: Catalogue, seen: Iterable[str]) -> list[Offer]:
-    """Return those that the LMS lists, or else those that are known to be there."""
+    """Return the certifications that the LMS lists, or else those known from completions and mappings."""
     if catalogue.listed is not None:
         return [Offer(one.idnumber, one.name, one.active_period) for _, one in sorted(catalogue.listed.items())]
     return [Offer(name) for name in sorted({*seen, *(row.certification for row in catalogue.said.mappings)})]
 
 
 def _proposed(catalogue: Catalogue, offers: list[Offer], people: Mapping[str, int], day: date) -> list[dict[str, Any]]:
-    """Return the competences of the CSTF first, then others that somebody holds or a certification is named after.
+    """Return the CSTF competences, then others that someone holds or that match a certification's name.
 
-    What ESR has ended counts as long as people hold it, in the LMS only: ESR takes it no more.
+    An ended competence is included while people hold it, but only towards the LMS, as ESR no longer accepts it.
     """
     current = [one for one in catalogue.definitions.values() if one.runs(day) or people.get(one.competence_id)]
     fitting = Fitting(offers, current)
@@ -45,7 +45,7 @@ def _proposed(catalogue: Catalogue, offers: list[Offer], people: Mapping[str, in
             continue
         fit, held = fitting.of(one), people.get(one.competence_id, 0)
         if one.skill or held or fit.certification:
-            # What is not of the CSTF goes to ESR only where the trust has put it on its list.
+            # A non-CSTF competence goes to ESR only if the trust has listed it.
             both = one.skill is not None and one.runs(day)
             said = {"certification": fit.certification, "sure": fit.sure, "reason": fit.reason, "others": fit.others}
             told = {"people": held, "direction": "both" if both else "to-lms", "ended": not one.runs(day)}
@@ -59,7 +59,7 @@ def _order(one: Definition) -> tuple[Any, ...]:
 
 
 def _told(one: Definition, fitting: Fitting) -> dict[str, Any]:
-    """Return what a competence is called. A level is said where the subject has several."""
+    """Return a competence's display fields. The level is shown only if the subject has several."""
     skill = one.skill
     level = skill.level if skill and len(fitting.levels_of(skill.subject)) > 1 else ""
     title = Target(skill.subject, level, skill.topic).title if skill else ""

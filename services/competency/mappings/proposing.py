@@ -1,4 +1,4 @@
-"""New versions of competences: found in ESR's definitions, and proposed as mappings. No I/O here."""
+"""Finds new versions of competences in ESR's definitions and proposes mappings for them. No I/O."""
 
 from collections.abc import Iterator
 from datetime import date, timedelta
@@ -7,13 +7,13 @@ from services.competency.meaning.catalogue import Catalogue, Definition, kind_of
 from shared.config.mappings import MappingSet, Row
 
 Succession = tuple[int, Row, Definition, Definition]
-"""Number of a mapping, from 1; the mapping; the definition it is about, which ESR ended; the one that follows."""
+"""The mapping's 1-based number, the mapping, its ended definition, and the successor."""
 
 
 def successions(catalogue: Catalogue) -> Iterator[Succession]:
-    """Return the mappings whose competence ESR ended and whose successor they do not know.
+    """Return the mappings whose competence ESR has ended and whose successor is not mapped.
 
-    A successor is of the same subject and level, began later, and lasts longer; of several the newest counts.
+    A successor has the same subject and level, starts later and ends later. The newest one wins.
     """
     for number, row in enumerate(catalogue.said.mappings, start=1):
         old = catalogue.defined(row)
@@ -26,10 +26,10 @@ def successions(catalogue: Catalogue) -> Iterator[Succession]:
 
 
 def propose(catalogue: Catalogue) -> tuple[MappingSet, str]:
-    """Return mappings that know all successors, and a sentence that says why; an empty one when nothing is to do.
+    """Return mappings that cover all successors, and the reason, which is empty if nothing changes.
 
-    Achievements of the older version go on counting in the LMS until they run out. Completions are told to ESR as the
-    older version up to the day before the newer begins, and as the newer from then on.
+    Achievements of the old version count in the LMS until they expire. Completions are sent to ESR as the old version
+    until the new one starts, and as the new version from then on.
     """
     found = {number: (old, new) for number, _, old, new in successions(catalogue)}
     rows: list[Row] = []
@@ -61,7 +61,7 @@ def _succeeded(row: Row, new: Definition) -> list[Row]:
 
 
 def _listed(catalogue: Catalogue, found: dict[int, tuple[Definition, Definition]]) -> tuple[str, ...]:
-    """A successor goes to ESR where its predecessor was on the trust's own list."""
+    """Add a successor to the trust's ``for_esr`` list if its predecessor is on it."""
     listed = list(catalogue.said.for_esr)
     for old, new in found.values():
         if {old.competence_id, old.competence_name} & set(listed) and new.competence_id not in listed:

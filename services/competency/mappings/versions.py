@@ -1,4 +1,4 @@
-"""The SQL of versions of mappings: drafts, what is in force, and what operators did."""
+"""Queries for mapping versions: drafts, the active version and the audit history."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -14,12 +14,12 @@ from shared.db.bulk import build_bulk_insert
 from shared.service.credentials import describe_credential
 
 BRIDGE_YAML: Final = 0
-"""The version of a trust that never applied one: what ``bridge.yaml`` says."""
+"""The version of a trust that has never applied one: the mappings in ``bridge.yaml``."""
 
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """Which version is in force in a trust, and which will be from a later day on."""
+    """A trust's active version, and any version scheduled for a later date."""
 
     version: int
     next_version: int | None = None
@@ -27,9 +27,9 @@ class Standing:
 
 
 async def hold(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, int]:
-    """Return the version in force in each trust. Until the transaction ends, none of them changes.
+    """Return each trust's active version, locked against changes until the transaction ends.
 
-    So whoever is decided for under the old one is seen by who applies a new one, and decided for again.
+    A transaction that applies a new version therefore sees, and re-derives, everyone derived under the old one.
     """
     wanted = {"vpds": sorted(set(vpds))}
     found = {row.vpd: row.version for row in await connection.execute(_HOLD, wanted)}
@@ -40,7 +40,7 @@ async def hold(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, in
 
 
 async def lock(connection: AsyncConnection, vpd: str) -> Standing:
-    """Wait for whoever decides under the version of a trust; return how it stands."""
+    """Lock a trust's version, waiting for derivations in progress, and return it."""
     await connection.execute(_FIRST, {"vpd": [vpd]})
     query = select(MAPPING_STATE).where(MAPPING_STATE.c.vpd == vpd).with_for_update()
     row = (await connection.execute(query)).one()
@@ -48,31 +48,31 @@ async def lock(connection: AsyncConnection, vpd: str) -> Standing:
 
 
 async def standing(connection: AsyncConnection, vpd: str) -> Standing:
-    """Return how it stands, without waiting for anyone."""
+    """Return a trust's active version without locking."""
     row = (await connection.execute(select(MAPPING_STATE).where(MAPPING_STATE.c.vpd == vpd))).first()
     return Standing(row.version, row.next_version, row.next_on) if row else Standing(BRIDGE_YAML)
 
 
 async def stand(connection: AsyncConnection, vpd: str, now: Standing) -> None:
-    """Say which version is in force; the caller has locked the trust's row."""
+    """Set the active version. The caller must have locked the trust's row."""
     said = {"version": now.version, "next_version": now.next_version, "next_on": now.next_on}
     await connection.execute(update(MAPPING_STATE).where(MAPPING_STATE.c.vpd == vpd).values(said))
 
 
 async def configured(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, Any]:
-    """Return the mappings of ``bridge.yaml``, as JSON, of each trust where some were noted."""
+    """Return the stored ``bridge.yaml`` mappings as JSON, for each trust that has them."""
     query = select(MAPPING_STATE.c.vpd, MAPPING_STATE.c.configured).where(MAPPING_STATE.c.vpd.in_(list(vpds)))
     return {row.vpd: row.configured for row in await connection.execute(query) if row.configured is not None}
 
 
 async def configure(connection: AsyncConnection, vpd: str, said: MappingSet) -> None:
-    """Note what ``bridge.yaml`` says; the caller has locked the trust's row."""
+    """Store the ``bridge.yaml`` mappings. The caller must have locked the trust's row."""
     mine = MAPPING_STATE.c.vpd == vpd
     await connection.execute(update(MAPPING_STATE).where(mine).values(configured=as_json(said)))
 
 
 async def begin(connection: AsyncConnection, day: date) -> list[str]:
-    """Return the trusts in which another version comes into force by ``day``."""
+    """Return the trusts with a version scheduled on or before ``day``."""
     query = select(MAPPING_STATE.c.vpd).where(MAPPING_STATE.c.next_on <= day).order_by(MAPPING_STATE.c.vpd)
     return list(await connection.scalars(query))
 
@@ -117,13 +117,13 @@ async def change(connection: AsyncConnection, vpd: str, number: int, **values: A
 async def note(
     connection: AsyncConnection, vpd: str, action: str, number: int, who: str, why: str, at: datetime
 ) -> None:
-    """Write down what somebody did with a version."""
+    """Record an action on a version in the audit history."""
     row = {"vpd": vpd, "at": at, "who": who, "action": action, "version": number, "why": why}
     await connection.execute(insert(MAPPING_ACTIONS).values(row))
 
 
 async def history(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[dict[str, Any]]:
-    """Return what was done, newest first."""
+    """Return the audit history, newest first."""
     query = select(MAPPING_ACTIONS).where(MAPPING_ACTIONS.c.vpd == vpd).order_by(MAPPING_ACTIONS.c.id.desc())
     return [
         {

@@ -1,1 +1,1 @@
-"""What learning means on the other side. No I/O here."""
+"""Translates training records between ESR and the LMS. No I/O."""

@@ -1,8 +1,8 @@
-"""Where learning comes from, and how old it was when it came: what a trust's acceptance looks at. No I/O here.
+"""Determines an achievement's origin and age at hire, for a trust's acceptance rules. No I/O.
 
-ESR marks nothing as brought by Inter Authority Transfer. What was achieved before the day of hire was learnt
-elsewhere; when ESR wrote it (``last_update`` of the record) tells whether the transfer ran before the hire or after.
-All of it rests on facts alone, so the passing of time takes nothing back.
+ESR does not mark records that came by Inter Authority Transfer. Anything achieved before the hire date came from
+elsewhere, and the record's ``last_update`` shows whether the transfer ran before or after the hire. Only facts are
+used, so the result does not change over time.
 """
 
 from datetime import date
@@ -13,7 +13,7 @@ from shared.config.mappings import Acceptance, Source
 
 
 class Learning(msgspec.Struct, frozen=True, gc=False):
-    """Where an achievement comes from."""
+    """The origin of an achievement."""
 
     source: Source
     age_months: int = 0
@@ -27,7 +27,7 @@ class Learning(msgspec.Struct, frozen=True, gc=False):
 
 
 def learning_of(achieved: date, last_update: str, state: str, hire_date: str) -> Learning:
-    """Return where an achievement comes from; a record without ``last_update`` counts as brought before the hire."""
+    """Return an achievement's origin. A record without ``last_update`` counts as transferred before the hire."""
     if not hire_date:
         return Learning("brought_before_hire" if state == "applicant" else "own")
     hired = date.fromisoformat(hire_date)
@@ -39,5 +39,5 @@ def learning_of(achieved: date, last_update: str, state: str, hire_date: str) ->
 
 
 def _months(start: date, end: date) -> int:
-    """Whole months from one day to another: a month is whole on the same day of the next one."""
+    """Count whole months between two dates. A month is complete on the same day of the next month."""
     return (end.year - start.year) * 12 + end.month - start.month - (end.day < start.day)

@@ -1,4 +1,4 @@
-"""What a trust's competences and certifications stand for: its definitions from ESR and its mappings. No I/O here."""
+"""A trust's catalogue: its ESR competence definitions, LMS certifications and mappings. No I/O."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
@@ -19,7 +19,7 @@ _ANYTHING: Final = Acceptance()
 
 
 class Definition(msgspec.Struct, frozen=True, kw_only=True):
-    """A competence definition (ESR ``CD`` record), of the columns this service needs."""
+    """The columns of a competence definition (ESR ``CD`` record) that this service needs."""
 
     competence_id: str
     competence_name: str
@@ -30,7 +30,7 @@ class Definition(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def skill(self) -> CoreSkill | None:
-        """Subject and level, where it is of the CSTF."""
+        """The subject and level, if this is a CSTF competence."""
         return subject_of(self.competence_name)
 
     def runs(self, day: date) -> bool:
@@ -38,7 +38,7 @@ class Definition(msgspec.Struct, frozen=True, kw_only=True):
         return self.date_to is None or day <= self.date_to
 
     def covers(self, day: date) -> bool:
-        """Whether ESR takes achievements of ``day`` as ones of it."""
+        """Whether ESR accepts achievements dated ``day`` for this competence."""
         return self.date_from <= day and self.runs(day)
 
 
@@ -51,9 +51,9 @@ class Catalogue:
         mappings: MappingSet | Sequence[config.Mapping] = (),
         listed: Mapping[str, ListedCertification] | None = None,
     ) -> None:
-        """Index definitions by name; of several with one name the one that began last counts, or that of a day.
+        """Index definitions by name. If several share a name, the latest wins unless a date is given.
 
-        ``listed``: the LMS's certifications by id number; None where it has not told of them.
+        ``listed`` holds the LMS's certifications by ID number, or None if it has not reported them.
         """
         self.definitions = definitions
         self.listed = listed
@@ -68,9 +68,9 @@ class Catalogue:
         self.counting = Counting(MonthRule(self.said.dates.months), DayRule(self.said.dates.day))
 
     def find(self, competence_id: str, name: str, day: date | None = None) -> Definition | None:
-        """Return the definition meant: by id, else by exact name, since ESR may leave the id blank.
+        """Return a definition by ID, or by exact name because ESR may leave the ID blank.
 
-        ``day``: of several with one name the one of that day.
+        If several share the name, ``day`` selects the one valid on that date.
         """
         if competence_id:
             return self.definitions.get(competence_id)
@@ -79,11 +79,11 @@ class Catalogue:
         return next(reversed(of_the_day or named), None)
 
     def defined(self, row: Row, day: date | None = None) -> Definition | None:
-        """Return the definition a mapping is about, on a day if one is given."""
+        """Return a mapping's definition, as of ``day`` if given."""
         return self.find(row.competence_id, row.competence, day)
 
     def rows_of(self, definition: Definition) -> list[Row]:
-        """Return the mappings of a competence, in order; those by id beat those by name."""
+        """Return a competence's mappings in order. Mappings by ID take precedence over those by name."""
         known = self._rows.get(definition.competence_id)
         if known is None:
             known = self._rows[definition.competence_id] = self._find_rows(definition)
@@ -96,7 +96,7 @@ class Catalogue:
         ]
 
     def certifications(self, definition: Definition, day: date) -> list[Row]:
-        """Return what an achievement of that day stands for in the LMS: a row for each certification, once."""
+        """Return one mapping for each certification that an achievement on ``day`` maps to."""
         found: dict[str, Row] = {}
         for row in self.rows_of(definition):
             if row.to_lms and row.covers(day):
@@ -104,7 +104,7 @@ class Catalogue:
         return list(found.values())
 
     def acceptance(self, row: Row, definition: Definition) -> Acceptance:
-        """Return what is accepted: the mapping's own word, else the trust's first rule that fits."""
+        """Return the mapping's own acceptance rule, or else the trust's first matching rule."""
         if row.accept is not None:
             return row.accept
         skill = definition.skill if self.said.accept else None
@@ -116,7 +116,7 @@ class Catalogue:
         return _ANYTHING
 
     def esr_expiry(self, definition: Definition, achieved: date) -> Expiry:
-        """Return the expiry ESR works out where an achievement brings none."""
+        """Return the expiry that ESR calculates for an achievement without one."""
         every = definition.renewal_period_frequency
         return by_esr(
             achieved,
@@ -127,9 +127,9 @@ class Catalogue:
         )
 
     def expiry(self, row: Row, definition: Definition, achieved: date, shown: date | None) -> Expiry:
-        """Return the expiry that ESR is told of for a completion; ``shown`` is what the LMS shows.
+        """Return the expiry to send to ESR for a completion.
 
-        An LMS that shows none, as Moodle does for all courses, does not say that the training is valid for ever.
+        A missing ``lms_expiry``, as for all Moodle courses, does not mean that the training never expires.
         """
         if row.expiry == "local":
             return by_local_period(achieved, Period.parse(row.period), row.certification, self.counting)
@@ -138,14 +138,14 @@ class Catalogue:
         return self.esr_expiry(definition, achieved)
 
     def renewal(self, certification: str) -> Renewal | None:
-        """Return how the LMS renews a certification, where the trust or the LMS has said so."""
+        """Return a certification's renewal rules, from the trust's mappings or else from the LMS."""
         said = self._renewals.get(certification)
         if said is not None:
             return Renewal.parse(said.method, said.active, said.window, said.minimum)
         return self.listed_renewal(certification)
 
     def listed_renewal(self, certification: str) -> Renewal | None:
-        """Return how the LMS says that it renews a certification; None as well where it could not."""
+        """Return the renewal rules reported by the LMS, or None if they are missing or invalid."""
         said = (self.listed or {}).get(certification)
         if said is None:
             return None
@@ -155,11 +155,10 @@ class Catalogue:
             return None
 
     def competences(self, certification: str, day: date) -> list[tuple[Row, Definition | None]]:
-        """Return the competences that a completion of that day is for in ESR: as mapped, and the definition if known.
+        """Return the mapping and definition (if known) of each ESR competence for a completion on ``day``.
 
-        Two mappings that mean the same definition, one by id and one by name, count once. A version that ESR has ended
-        by then, or not begun, is left out where another version of the same subject and level has that day: ESR would
-        refuse it.
+        Two mappings to the same definition, by ID and by name, count once. A version not valid on that day is omitted
+        if another version of the same subject and level is valid, because ESR would reject it.
         """
         found: dict[str, tuple[Row, Definition | None]] = {}
         for row in self.said.mappings:
@@ -172,24 +171,24 @@ class Catalogue:
         ]
 
     def knows(self, certification: str, day: date) -> bool:
-        """Whether any mapping is about a certification on that day, in whichever direction."""
+        """Whether any mapping covers a certification on ``day``, in either direction."""
         return any(row.certification == certification and row.covers(day) for row in self.said.mappings)
 
     def for_esr(self, row: Row, definition: Definition | None) -> bool:
-        """Whether ESR is told of the competence: of the CSTF, or on the trust's own list. The unknown waits."""
+        """Whether the competence is sent to ESR: it is CSTF or on the trust's list. An unknown one is parked."""
         names = {row.said} | ({definition.competence_id, definition.competence_name} if definition else set())
         name = definition.competence_name if definition else row.competence
         return bool(names & self._for_esr) or not name or subject_of(name) is not None
 
 
 def kind_of(definition: Definition) -> tuple[str, ...]:
-    """Return what versions of one competence have in common; a competence not of the CSTF has no other versions."""
+    """Return the key shared by all versions of a competence. Non-CSTF competences have only one version."""
     skill = definition.skill
     return skill.kind if skill else (definition.competence_id,)
 
 
 def names_of(rows: Iterable[Row], catalogue: Catalogue) -> list[str]:
-    """Return ids and names of the competences that mappings are about, however achievements may name them."""
+    """Return every ID and name by which achievements may refer to these mappings' competences."""
     names: set[str] = set()
     for row in rows:
         names.add(row.said)

@@ -1,4 +1,4 @@
-"""What was decided on one fact. No I/O here."""
+"""The decision derived from one fact. No I/O."""
 
 from collections.abc import Mapping
 from typing import Final, Literal
@@ -12,7 +12,7 @@ Verdict = Literal[
     "parked_person", "parked_competence", "requirement", "certification", "evidence", "mirror", "older",
     "to_esr", "held_by_esr", "unmapped", "not_for_esr", "not_staff", "withdrawn", "removed",
 ]  # fmt: skip
-"""``older``: the other side, or the same, holds something newer that counts; nothing is said of this one."""
+"""``older``: ESR or the LMS holds a newer record that takes precedence, so this one is not published."""
 
 PARKED: Final[dict[str, Fate]] = {
     "parked_person": Fate.PARKED_PERSON_UNKNOWN,
@@ -28,7 +28,7 @@ IGNORED: Final[dict[str, Fate]] = {
 
 
 class Decision(msgspec.Struct, frozen=True, gc=False):
-    """What one fact means, and the line that said it."""
+    """The meaning of one fact, and the line it came from."""
 
     source: Literal["esr", "lms"]
     key: str
@@ -43,29 +43,29 @@ class Decision(msgspec.Struct, frozen=True, gc=False):
     method: str = ""
     course: str = ""
     need: str = ""
-    """What a parked decision waits for: a competence's id or name."""
+    """The ID or name of the competence that a parked decision is waiting for."""
     why: str = ""
     """Why an achievement is not a certification, as a code: see docs/mapping.md."""
     due_on: str = ""
-    """The last expiry the LMS showed of a certification that has expired; Totara counts the next one from it."""
+    """The last expiry the LMS showed for an expired certification. Totara counts the next expiry from it."""
     reason: str = ""
-    """Why the dates are these, or why nothing is said, as a sentence; names dates and ids only."""
+    """A message explaining the dates, or why nothing is published. Contains only dates and IDs."""
     warnings: tuple[str, ...] = ()
-    """Where ESR and the LMS would come to differ: code and sentence (docs/renewal.md)."""
+    """Code and message for each way ESR and the LMS would differ (docs/renewal.md)."""
 
     @property
     def identity(self) -> tuple[str, str]:
-        """What makes two decisions about one person the same one."""
+        """The key that identifies a decision among one person's decisions."""
         return (self.source, self.key)
 
     @property
     def mirrored(self) -> tuple[str, str]:
-        """Of an achievement that the LMS holds, too: competence and day. ESR may hold it several times."""
+        """The competence and date of an achievement that the LMS also holds. ESR may hold several copies."""
         return (self.competence_id, self.completed_at)
 
     @property
     def content(self) -> tuple[str, ...]:
-        """What was decided, without which line said it and why."""
+        """The fields that define the decision, excluding its source line and reason."""
         return (
             self.verdict, self.certification, self.competence_id, self.competence_name, self.achieved_on,
             self.expires_on, self.completed_at, self.method, self.course,
@@ -77,7 +77,7 @@ Before = Mapping[tuple[str, str], Decision]
 
 
 class Known(msgspec.Struct, frozen=True, gc=False):
-    """What ``people`` has told of a person; both are empty until it has."""
+    """A person's state from the ``people`` service. Both fields are empty until it is received."""
 
     state: str = ""
     hire_date: str = ""

@@ -1,4 +1,4 @@
-"""What the LMS would show of an achievement, where a trust has said how that renews. No I/O here."""
+"""Predicts what the LMS would show for an achievement, given the certification's renewal rules. No I/O."""
 
 from dataclasses import dataclass
 from datetime import date
@@ -13,7 +13,7 @@ from services.competency.renewal.warn import Code, warnings
 
 @dataclass(frozen=True, slots=True)
 class Foretold:
-    """Why it would be lost in the LMS, as a code with a sentence, empty when it would not; and what to warn of."""
+    """The code and reason if the LMS would lose the achievement (otherwise empty), and any warnings."""
 
     lost: str = ""
     reason: str = ""
@@ -21,12 +21,11 @@ class Foretold:
 
 
 def foretell(achieved: date, esr: Expiry, stands: Standing, renewal: Renewal | None, day: date) -> Foretold:
-    """Say what would become of an achievement that is certified in the LMS on the business ``day``.
+    """Predict the result of certifying an achievement in the LMS on the business ``day``.
 
-    What has run out by then is lost: the LMS certifies and expires it within the hour (Totara; and a rating in Moodle
-    would say *competent* of somebody who is not). What is past the opening of its window resets the progress of a
-    learner who is certified now, so that it is lost only where somebody stands certified. An expiry day is the last
-    day of validity.
+    An expired achievement is lost: Totara certifies and expires it within the hour, and a Moodle rating would wrongly
+    show the person as competent. An achievement whose renewal window has opened resets a certified learner's progress,
+    so it is lost only for them. The expiry date is the last valid day.
     """
     if renewal is None:
         if esr.day is not None and esr.day < day:
@@ -45,7 +44,7 @@ def foretell(achieved: date, esr: Expiry, stands: Standing, renewal: Renewal | N
 
 
 def apart_now(esr: Expiry, shown: date | None) -> tuple[str, ...]:
-    """Warn where both sides hold the same learning and show different expiries of it."""
+    """Return a warning if ESR and the LMS show different expiry dates for the same training."""
     if not esr.known or esr.day is None or shown is None or esr.day == shown:
         return ()
     days = abs((shown - esr.day).days)

@@ -1,7 +1,4 @@
-"""What facts say of learning: ESR's elements, the LMS's completions, and where the LMS says somebody stands.
-
-No I/O here.
-"""
+"""Training records as stored in facts: ESR elements, LMS completions and LMS report rows. No I/O."""
 
 from datetime import date, datetime
 from typing import Literal
@@ -11,7 +8,7 @@ import msgspec
 from shared.clock import LONDON
 
 Standing = Literal["assigned", "certified", "window-open", "expired", "history", "gone"]
-"""Where somebody stands with a certification, as the LMS's report says; ``gone``: the report no longer has the row."""
+"""A certification's status in the LMS report. ``gone`` means the report no longer has the row."""
 
 
 class Element(msgspec.Struct, frozen=True, kw_only=True, gc=False):
@@ -29,7 +26,7 @@ class Element(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     @property
     def achieved(self) -> bool:
-        """Whether this is something a person has achieved."""
+        """Whether this element is a person's achievement."""
         return self.competency_type == "PERSONAL" and self.competency_status in ("ACHIEVED", "")
 
 
@@ -44,22 +41,22 @@ class Completion(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     course_idnumber: str = ""
     method: str = ""
     withdrawn: Literal["yes", ""] = ""
-    """Whether the LMS has taken it back: it counts nowhere then, and ESR is asked to give it back."""
+    """Whether the LMS has withdrawn the completion. It then counts nowhere, and ESR is asked to remove it."""
 
     @property
     def moment(self) -> datetime:
-        """The moment of completion in UK local time; one without offset is that already."""
+        """The completion time in UK local time. A naive timestamp is already local."""
         said = self.completed_at
         return said if said.tzinfo is None else said.astimezone(LONDON)
 
     @property
     def day(self) -> date:
-        """The day of completion in the UK. Raises OverflowError where the calendar has none; see ``has_day``."""
+        """The UK completion date. Raises OverflowError if it is out of range; see ``has_day``."""
         return self.moment.date()
 
     @property
     def has_day(self) -> bool:
-        """Whether the moment is on a day in the UK: in the first hours of year 1 it may be before the calendar."""
+        """Whether the UK date is in range. It may not be for the first hours of year 1."""
         try:
             return self.day >= date.min
         except OverflowError:
@@ -67,12 +64,12 @@ class Completion(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     @property
     def key(self) -> str:
-        """What one completion is known by, whichever way it comes: person, certification and moment."""
+        """The completion's identity, whatever its source: person, certification and timestamp."""
         return f"{self.user_idnumber}|{self.certification_idnumber}|{self.completed_at.isoformat()}"
 
 
 class ReportRow(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """A row of the LMS's report of certifications: where somebody stands, and the completion that stands for it."""
+    """A row of the LMS certification report: a person's status and their current completion."""
 
     user_idnumber: str
     certification_idnumber: str
@@ -85,7 +82,7 @@ class ReportRow(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     @property
     def completion(self) -> Completion | None:
-        """The completion the row tells of, if it does."""
+        """The completion in this row, if any."""
         if self.completed_at is None:
             return None
         return Completion(

@@ -1,7 +1,7 @@
-"""Where a person stands with the LMS's certifications, by everything it has told. No I/O here.
+"""A person's status for each LMS certification, from everything the LMS has reported. No I/O.
 
-A report shows the completion that stands for somebody now, a history those that did, a completion file one at a time.
-When a certification expires Totara forgets its dates; they are remembered here.
+A report shows the current completion, a history shows earlier ones, and a completion file lists them singly. Totara
+clears a certification's dates when it expires, so they are retained here.
 """
 
 from collections import defaultdict
@@ -25,10 +25,10 @@ _STATES: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """Where somebody stands with one certification.
+    """A person's status for one certification.
 
-    ``row``: the newest of the report, None where there is no report. ``days``: UK days of every completion known.
-    ``last_expiry``: the latest expiry the LMS ever showed. ``moments``: completions with their expiries, as told.
+    ``row`` is the newest report row, if any. ``days`` holds the UK dates of all known completions. ``last_expiry`` is
+    the latest expiry the LMS ever showed. ``completions`` holds each reported timestamp and expiry.
     """
 
     row: ReportRow | None = None
@@ -36,7 +36,7 @@ class Standing:
     last_expiry: date | None = None
     moments: frozenset[tuple[datetime, date | None]] = field(default=frozenset())
     taken_back: frozenset[date] = field(default=frozenset())
-    """UK days of completions that the LMS has taken back."""
+    """UK dates of completions that the LMS has withdrawn."""
 
     @property
     def newest(self) -> date | None:
@@ -45,22 +45,22 @@ class Standing:
 
     @property
     def certified(self) -> bool:
-        """Whether the LMS shows a completion that stands."""
+        """Whether the LMS shows a current completion."""
         return self.row is not None and self.row.status in ("certified", "window-open")
 
     @property
     def due_on(self) -> date | None:
-        """The expiry that a next one counts from, of somebody whose certification has expired (Totara)."""
+        """For an expired certification, the expiry from which Totara counts the next one."""
         return self.last_expiry if self.row is not None and self.row.status == "expired" else None
 
     def expiry_of(self, day: date) -> date | None:
-        """Return the expiry the LMS shows of the completion of a day, None where it shows none."""
+        """Return the LMS's expiry for the completion on ``day``, or None."""
         shown = [ends for at, ends in self.moments if ends is not None and uk_day(at) == day]
         return max(shown, default=None)
 
     @property
     def held(self) -> Held | None:
-        """What Totara holds, as far as it is known; None where no report has told."""
+        """The known state in Totara, or None if there is no report row."""
         row = self.row
         if row is None or row.status not in _STATES:
             return None
@@ -90,7 +90,7 @@ def standings(
     rows: Iterable[tuple[Version, ReportRow]],
     taken_back: Iterable[Completion] = (),
 ) -> Mapping[str, Standing]:
-    """Return where a person stands with each certification that anything was told of."""
+    """Return a person's status for each certification that the LMS has reported."""
     withdrawn: dict[str, set[date]] = defaultdict(set)
     for completion in taken_back:
         withdrawn[completion.certification_idnumber].add(completion.day)

@@ -1,6 +1,6 @@
-"""What completions in the LMS mean for ESR: one competence for each mapping, told once. No I/O here.
+"""Translates LMS completions into ESR competences: one per mapping, sent once. No I/O.
 
-What ESR told us is not told to ESR, nor what it holds by another way; and what it was told stays said.
+Records that came from ESR, or that ESR already holds, are not sent. A decision to send is never reversed.
 """
 
 from collections import defaultdict
@@ -20,7 +20,7 @@ from shared.facts import Fact
 
 
 class InEsr(msgspec.Struct, frozen=True, gc=False):
-    """An achievement of ESR: the day, and the last day it counts; None: for ever, or not known."""
+    """An ESR achievement's date and last valid day. None means it never expires or the expiry is unknown."""
 
     day: date
     until: date | None = None
@@ -31,11 +31,11 @@ class InEsr(msgspec.Struct, frozen=True, gc=False):
 
 
 Held = Mapping[str, Sequence[InEsr]]
-"""What ESR holds of a person by competence ID."""
+"""A person's ESR achievements by competence ID."""
 
 
 Brought = Mapping[str, Collection[str]]
-"""Days (ISO) of achievements that the bridge itself brought to the LMS, by certification."""
+"""ISO dates of the achievements that the bridge wrote to the LMS, by certification."""
 
 NOTHING_BROUGHT: Final[Brought] = {}
 
@@ -53,7 +53,7 @@ def decide_completion(
     key, certification = completion.key, completion.certification_idnumber
     if not person.state:
         return [Decision("lms", key, "parked_person", fact.version)]
-    if fact.owner.startswith(NON_STAFF_PREFIX):  # ESR does not know them, whatever they are now
+    if fact.owner.startswith(NON_STAFF_PREFIX):  # ESR has no record of them, whatever their current state
         return [Decision("lms", key, "not_staff", fact.version, certification=certification)]
     told = {
         known.removeprefix(f"{key}|"): one
@@ -66,7 +66,7 @@ def decide_completion(
         for row, definition in catalogue.competences(certification, completion.day)
         if row.said in told or definition is None or definition.competence_id not in sent
     }
-    for name, one in told.items():  # what ESR was told is not taken back by another mapping, nor by another name
+    for name, one in told.items():  # a changed mapping or name does not withdraw what was sent
         row, definition = competences.get(name, (None, None))
         competences[name] = (row, catalogue.find(one.competence_id, one.competence_name) or definition)
     if not competences:
@@ -96,7 +96,7 @@ def _as_competence(
     held: Held,
     before: Before,
 ) -> Decision:
-    """Decide on it as one competence. Without a mapping ESR was told before, and its expiry stays as it was told."""
+    """Decide on a completion for one competence. With no mapping it was sent earlier, and keeps that expiry."""
     row, definition = mapped
     said = before.get(("lms", key))
     if definition is None:
@@ -122,14 +122,14 @@ def _as_competence(
         course=completion.course_idnumber,
         reason=reason,
     )
-    if said is not None and said.verdict in ("to_esr", "removed"):  # ESR's record may be what it was told
+    if said is not None and said.verdict in ("to_esr", "removed"):  # ESR's record may be the one that we sent
         return told
     code, reason = _held_already(completion.day, held.get(definition.competence_id, ()), catalogue)
     return replace(told, verdict="held_by_esr", why=code, reason=reason) if code else told
 
 
 def _held_already(day: date, held: Sequence[InEsr], catalogue: Catalogue) -> tuple[str, str]:
-    """Return why ESR is not told, as a code and a sentence; empty when it is."""
+    """Return the code and reason for not sending a completion to ESR. Both are empty if it should be sent."""
     dates = catalogue.said.dates
     near = timedelta(days=dates.same_within_days)
     for one in held:
@@ -146,9 +146,9 @@ def _held_already(day: date, held: Sequence[InEsr], catalogue: Catalogue) -> tup
 
 
 def tell_once(decisions: Sequence[Decision], before: Before, near: int) -> list[Decision]:
-    """Return decisions so that ESR is told once of what several certifications of the LMS stand for.
+    """Send a completion to ESR only once when several certifications map to the same competence.
 
-    A module may count towards two certifications that are one competence to ESR. What was told before comes first.
+    One module may count towards two such certifications. A completion sent earlier takes precedence.
     """
 
     def order(one: Decision) -> tuple[bool, str]:

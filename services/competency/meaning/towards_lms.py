@@ -1,7 +1,7 @@
-"""What ESR's achievements mean for the LMS: certifications where the trust maps and accepts them, else evidence.
+"""Translates ESR achievements into LMS certifications if mapped and accepted, otherwise evidence. No I/O.
 
-Nothing is written to the LMS that is there, that something newer stands above, or that would do harm there: an upload
-of a date that has run out is certified and expired again within the hour, night after night (Totara). No I/O here.
+Nothing is written if the LMS already has it, has something newer, or would be harmed: Totara certifies an expired
+upload and expires it again within the hour, every night.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -24,7 +24,7 @@ from shared.lms.files.plausible import is_in_future
 
 @dataclass(frozen=True, slots=True)
 class Surroundings:
-    """What else is known of the person whose achievement is looked at. ``day``: the business day."""
+    """The context for deciding on a person's achievements. ``day`` is the business day."""
 
     person: Known
     catalogue: Catalogue
@@ -32,12 +32,12 @@ class Surroundings:
     day: date
 
     def has_come(self, day: date) -> bool:
-        """Whether learning of ``day`` can have happened; if not, it outranks nothing. ``date.min`` is no known day."""
+        """Whether ``day`` is not in the future; future dates outrank nothing. ``date.min`` means no business day."""
         return self.day == date.min or not is_in_future(day, self.day)
 
 
 class Achievement(msgspec.Struct, frozen=True, gc=False):
-    """An achievement of ESR with its definition, and the certifications it is accepted as."""
+    """An ESR achievement with its definition and the certifications it is accepted for."""
 
     fact: Fact
     element: Element
@@ -49,7 +49,7 @@ class Achievement(msgspec.Struct, frozen=True, gc=False):
 
 
 def achievement(fact: Fact, element: Element, around: Surroundings) -> Achievement | Decision:
-    """Read an element, or decide at once where it is none, or its person or competence is not known yet."""
+    """Parse an element. Return a decision instead if it is a requirement or has an unknown person or competence."""
     key, day = element.competency_element_id, element.date_from
     if not element.achieved or day is None:
         return Decision("esr", key, "requirement", fact.version)
@@ -71,7 +71,7 @@ def achievement(fact: Fact, element: Element, around: Surroundings) -> Achieveme
 def decide_achievement(
     one: Achievement, around: Surroundings, newest: Mapping[str, date], said: Mapping[str, Decision]
 ) -> list[Decision]:
-    """Decide on an achievement. ``newest``: ESR's newest by certification; ``said``: earlier decisions by key."""
+    """Decide on an achievement, given ESR's newest date by certification and the previous decisions by key."""
     key = one.element.competency_element_id
     plain = Decision(
         "esr",
@@ -92,9 +92,9 @@ def decide_achievement(
 
 
 def _keys(element: str, certifications: Sequence[str], said: Mapping[str, Decision]) -> dict[str, str]:
-    """Return under which key each certification of an achievement is told: the one it has, or a new one.
+    """Return the existing or new decision key for each of an achievement's certifications.
 
-    The first goes under the element's own ID, where no other has it; so a mapping to one is told as ever.
+    The first uses the element's own ID if that is free, so one-to-one mappings keep their keys.
     """
     keys = {one.certification: key for key, one in said.items() if one.certification in certifications}
     for one in certifications:
@@ -120,7 +120,7 @@ def _as_certification(
         )  # fmt: skip
     stands = around.standings.get(name, NOWHERE)
     if gone := _nearest(one.day, stands.taken_back, around):
-        # ESR shows what it was told before it is asked to give it back: it must not come to life again in the LMS.
+        # ESR shows a completion until it processes the withdrawal. That must not recreate it in the LMS.
         reason = f"the LMS has taken back its completion of {gone}"
         return replace(mine, verdict="mirror", why="taken_back", completed_at=gone.isoformat(), reason=reason)
     if same := _nearest(one.day, stands.days, around):
@@ -137,9 +137,9 @@ def _as_certification(
 
 
 def _said_already(before: Decision, mine: Decision) -> bool:
-    """Whether the LMS was told of it, in whichever way, or held it before: that stays so.
+    """Whether this was already sent to, or found in, the LMS, in which case the decision is final.
 
-    What had run out is looked at again when ESR has corrected its last day.
+    An expired achievement is reconsidered if ESR corrects its expiry.
     """
     if (before.certification, before.achieved_on) != (mine.certification, mine.achieved_on):
         return False
@@ -148,7 +148,7 @@ def _said_already(before: Decision, mine: Decision) -> bool:
 
 
 def _nearest(day: date, days: Iterable[date], around: Surroundings) -> date | None:
-    """Return the day of a completion that is the same learning as an achievement of ``day``, if there is one."""
+    """Return the date of a completion close enough to ``day`` to be the same training, or None."""
     near = timedelta(days=around.catalogue.said.dates.same_within_days)
     return max((other for other in days if abs(other - day) <= near), default=None)
 
@@ -156,7 +156,7 @@ def _nearest(day: date, days: Iterable[date], around: Surroundings) -> date | No
 def _verdict(
     one: Achievement, stands: Standing, newest_in_esr: date | None, around: Surroundings
 ) -> tuple[Verdict, str, str]:
-    """Return verdict, code and sentence, before it is looked at whether the date has run out."""
+    """Return the verdict, code and reason, before checking for expiry."""
     dates = around.catalogue.said.dates
     if dates.when_they_differ == "lms" and stands.certified:
         return "older", "kept_by_lms", "the LMS is certified, and its date counts"

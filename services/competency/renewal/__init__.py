@@ -1,1 +1,1 @@
-"""Renewal: how ESR and Totara each work out when training runs out, what an upload leads to, and where they differ."""
+"""Renewal: how ESR and Totara calculate expiry dates, what an upload does, and where they differ."""

@@ -1,9 +1,8 @@
-"""ESR's renewal arithmetic, a trust's local period, and the day an expiry is said to fall on; each with its reason.
+"""Calculates expiry dates, with reasons, from ESR definitions, local periods or the LMS.
 
-ESR works out an expiry from the renewal period of the competence's definition (``CD`` record) where a completion brings
-none. ESR is an Oracle system: that it counts as ``add_months`` does is taken from that and not from a specification, so
-the rule for days a month does not have is a switch (``MonthRule``), and so is whether the anniversary itself or the day
-before it is the expiry (``DayRule``).
+If a completion has no expiry, ESR calculates one from the renewal period in the competence definition (``CD`` record).
+No specification says how; we assume ``add_months`` because ESR runs on Oracle. So two rules are configurable: days that
+a month lacks (``MonthRule``), and whether expiry is the anniversary or the day before (``DayRule``).
 """
 
 import functools
@@ -17,35 +16,35 @@ from shared.errors import ConfigurationError
 
 
 class DayRule(StrEnum):
-    """Which day an expiry is, seen from the anniversary."""
+    """Whether training expires on the anniversary or the day before."""
 
     SAME_DAY = "same-day"
     DAY_BEFORE = "day-before"
 
 
 class Counting(msgspec.Struct, frozen=True, gc=False):
-    """How a trust's ESR counts; the defaults are those of the built-in profile."""
+    """The date arithmetic of a trust's ESR. The defaults match the built-in profile."""
 
     months: MonthRule = MonthRule.LAST_DAY_STAYS
     day: DayRule = DayRule.SAME_DAY
 
 
 class Expiry(msgspec.Struct, frozen=True, gc=False):
-    """An expiry date and why it is that; ``day`` None: does not expire, or with ``known`` false, cannot be told."""
+    """An expiry date and its reason. A ``day`` of None means no expiry, or an unknown one if ``known`` is false."""
 
     day: date | None
     reason: str
     known: bool = True
 
 
-@functools.lru_cache(maxsize=16_384)  # a day's batches are full of the same days, and nothing but values goes in
+@functools.lru_cache(maxsize=16_384)  # batches repeat the same dates, and all arguments are immutable
 def by_esr(
     achieved: date, frequency: int | None, units: str, competence_id: str, counting: Counting | None = None
 ) -> Expiry:
-    """Return the expiry by the renewal period of an ESR definition; without one it does not expire.
+    """Return the expiry from an ESR definition's renewal period. Without a period it never expires.
 
-    ``frequency`` and ``units`` are the definition's own (``3``, ``Year``). Where they cannot be read, or lead out of
-    the calendar, nothing is guessed: ``known`` is false and the reason says so.
+    ``frequency`` and ``units`` come from the definition (``3``, ``Year``). If they are invalid or give a date out of
+    range, ``known`` is false and the reason explains why.
     """
     try:
         return _by_definition(achieved, frequency, units, competence_id, counting or Counting())
@@ -72,7 +71,7 @@ def by_local_period(
 
 
 def by_lms(expires: datetime | date, certification: str, day: DayRule = DayRule.SAME_DAY) -> Expiry:
-    """Return the UK day of the expiry the LMS shows; a moment without offset is UK time."""
+    """Return the UK date of the LMS's expiry. A naive timestamp is UK time."""
     shown = uk_day(expires) if isinstance(expires, datetime) else expires
     return Expiry(_ruled(shown, day), f"the LMS shows {shown} for {certification}{_said(day)}")
 

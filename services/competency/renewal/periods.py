@@ -1,8 +1,8 @@
-"""Adding and taking away periods, as Totara does (PHP ``strtotime``) and as ESR does (Oracle ``add_months``).
+"""Period arithmetic as done by Totara (PHP ``strtotime``) and by ESR (Oracle ``add_months``).
 
-Totara counts in UK wall-clock time and lets days that a month does not have run over into the next: 31 January plus one
-month is 3 March, 29 February plus one year is 1 March. ESR's database shortens instead, and keeps a last day of a
-month a last day. The two differ on few dates, and there by up to three days.
+Totara uses UK wall-clock time and overflows into the next month: 31 January plus one month is 3 March, and 29 February
+plus one year is 1 March. ESR clamps to the end of the month, and maps a month's last day to a last day. They differ on
+only a few dates, by up to three days.
 """
 
 import calendar
@@ -23,7 +23,7 @@ _TEXT: Final = re.compile(r"^\s*(\d{1,4})\s+([A-Za-z]+)\s*$")
 
 
 class Unit(StrEnum):
-    """What a period counts."""
+    """The unit of a period."""
 
     DAY = "day"
     WEEK = "week"
@@ -32,7 +32,7 @@ class Unit(StrEnum):
 
 
 class MonthRule(StrEnum):
-    """What becomes of a day that the month reached does not have."""
+    """How to handle a day that the target month does not have."""
 
     LAST_DAY_STAYS = "last-day-stays"
     """Oracle's ``add_months``: shortened to the last day; and from a last day always to a last day."""
@@ -50,7 +50,7 @@ class Period:
     unit: Unit
 
     def __post_init__(self) -> None:
-        """Raises ConfigurationError for a count of no days, or of more than ``LONGEST``."""
+        """Raise ConfigurationError unless the count is from 1 to ``MAX_PERIOD_COUNT``."""
         if not 1 <= self.count <= LONGEST:
             raise ConfigurationError(f"A period counts from 1 to {LONGEST}, not {self.count}.")
 
@@ -59,9 +59,9 @@ class Period:
 
     @classmethod
     def parse(cls, text: str) -> Self | None:
-        """Read ``3 year``, ``6 months`` or ESR's ``3 Year``; empty, or none of something, is None: no period.
+        """Parse ``3 year``, ``6 months`` or ESR's ``3 Year``. Return None for empty text or a count of zero.
 
-        Raises ConfigurationError when it is neither.
+        Raises ConfigurationError for anything else.
         """
         if not text.strip():
             return None
@@ -81,31 +81,31 @@ class Period:
 
 
 def plus(moment: datetime, period: Period, zone: ZoneInfo = LONDON) -> datetime:
-    """Return ``moment`` plus a period as PHP's ``strtotime`` counts in ``zone``; an instant in UTC.
+    """Add a period as PHP's ``strtotime`` does in ``zone``, and return the result in UTC.
 
-    The wall clock is kept over changes of summer time; a time of day that is skipped is moved an hour on, one that
-    comes twice is the first. Raises ConfigurationError beyond the calendar.
+    Wall-clock time is preserved across daylight saving changes. A skipped time moves forward an hour and a repeated
+    time is the first. Raises ConfigurationError if the date is out of range.
     """
     return _shifted(moment, period, 1, zone)
 
 
 def minus(moment: datetime, period: Period, zone: ZoneInfo = LONDON) -> datetime:
-    """Return ``moment`` minus a period, counted as ``plus`` does: 31 March minus one month is 3 March."""
+    """Subtract a period in the same way as ``add_period``: 31 March minus one month is 3 March."""
     return _shifted(moment, period, -1, zone)
 
 
 def instant(moment: datetime) -> datetime:
-    """Return a moment in UTC, where moments compare truly; one without offset is UK time."""
+    """Convert a timestamp to UTC, where comparisons are reliable. A naive timestamp is UK time."""
     return (moment if moment.tzinfo else moment.replace(tzinfo=LONDON)).astimezone(UTC)
 
 
 def midnight(day: date, zone: ZoneInfo = LONDON) -> datetime:
-    """Return the moment a day begins, in UTC. In summer a UK day begins at 23:00 UTC of the day before."""
+    """Return the start of a day in UTC. In summer a UK day starts at 23:00 UTC the day before."""
     return datetime.combine(day, time(), zone).astimezone(UTC)
 
 
 def uk_day(moment: datetime) -> date:
-    """Return the UK calendar day of a moment; one without offset is UK time."""
+    """Return the UK date of a timestamp. A naive timestamp is UK time."""
     return instant(moment).astimezone(LONDON).date()
 
 

@@ -1,8 +1,8 @@
-"""What Totara will hold after an upload, a learner's own completion, or its hourly step.
+"""Predicts Totara's state after an upload, a learner's own completion, or its hourly task.
 
-Source of the rules: a Totara 17.3 site as it was observed. Each function takes what is held and returns what will be;
-nothing is stored here. A person who was un-assigned gets the old record back before an upload is looked at: pass that
-record. A person who was never assigned is assigned by the upload: pass ``Held()``.
+The rules were observed on a Totara 17.3 site. Each function takes a state and returns the next; nothing is stored.
+Totara restores an unassigned person's old record before processing an upload, so pass that record. An upload assigns a
+person who was never assigned, so pass ``TotaraCertificationState()``.
 """
 
 from dataclasses import dataclass, field, replace
@@ -14,7 +14,7 @@ from services.competency.renewal.totara import Dates, Method, Renewal, by_histor
 
 
 class State(StrEnum):
-    """Where a person stands with a certification."""
+    """A person's status for a certification."""
 
     ASSIGNED = "assigned"
     CERTIFIED = "certified"
@@ -23,7 +23,7 @@ class State(StrEnum):
 
 
 class Action(IntEnum):
-    """What an upload of completions is to do, by the numbers of Totara's setting."""
+    """The import action of a completion upload, numbered as in Totara's setting."""
 
     HISTORY = 0
     CERTIFY_IF_NEWER = 1
@@ -31,7 +31,7 @@ class Action(IntEnum):
 
 
 class Effect(StrEnum):
-    """What a row of an upload came to."""
+    """The effect of one upload row."""
 
     HISTORY_ROW = "history-row"
     HISTORY_REPLACED = "history-row-replaced"
@@ -41,19 +41,20 @@ class Effect(StrEnum):
 
 
 class Step(StrEnum):
-    """What the hourly step did."""
+    """A transition made by Totara's hourly task."""
 
     WINDOW_OPENED = "window-opened"
     EXPIRED = "expired"
     STUCK = "stuck"
-    """Its dates are not in order, so the window can never open: Totara logs a failure every hour."""
+    """The dates are out of order, so the window never opens and Totara logs a failure every hour."""
 
 
 @dataclass(frozen=True, slots=True)
 class Held:
-    """What Totara holds for a person and a certification; moments in UTC.
+    """Totara's record for one person and certification. Timestamps are in UTC.
 
-    ``due``: the programme's due date, which outlives an expiry. ``history``: completion and expiry of each row.
+    ``due`` is the programme's due date, which is retained after expiry. ``history`` holds each history row's completion
+    and expiry.
     """
 
     state: State = State.ASSIGNED
@@ -72,7 +73,7 @@ class Held:
 
     @property
     def sound(self) -> bool:
-        """Whether the record is what Totara calls consistent; another is replaced whatever date is uploaded."""
+        """Whether Totara considers the record consistent. Any upload replaces an inconsistent record."""
         if not self.certified:
             return self.completed is None and self.expires is None
         if not (self.completed and self.window_opens and self.expires and self.baseline):
@@ -88,7 +89,7 @@ class Held:
 
 @dataclass(frozen=True, slots=True)
 class Upload:
-    """A row of an upload. Moments are midnight of the uploader's zone; without offset they are UK time."""
+    """One upload row. Timestamps are midnight in the uploader's time zone; naive ones are UK time."""
 
     action: Action
     completed: datetime
@@ -97,7 +98,7 @@ class Upload:
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What will be held, what the row came to, why, and what the hourly step did after it."""
+    """The resulting record, the row's effect and its reason, and the hourly task's transitions."""
 
     held: Held
     effect: Effect
@@ -106,14 +107,14 @@ class Outcome:
 
 
 def predict(held: Held, renewal: Renewal, upload: Upload, now: datetime) -> Outcome:
-    """Return what Totara will hold after the upload and the hourly step that follows it at ``now``."""
+    """Return Totara's state after the upload and the following hourly task at ``now``."""
     outcome = after_upload(held, renewal, upload)
     later, steps = hourly(outcome.held, now)
     return replace(outcome, held=later, steps=steps)
 
 
 def after_upload(held: Held, renewal: Renewal, upload: Upload) -> Outcome:
-    """Return what Totara will hold when the upload has been worked off, before its next hourly step."""
+    """Return Totara's state after it processes the upload, before the next hourly task."""
     certifies, why = _certifies(held, upload)
     if not certifies:
         dates = by_history(renewal, upload.completed, upload.due)
@@ -128,7 +129,7 @@ def after_upload(held: Held, renewal: Renewal, upload: Upload) -> Outcome:
 
 
 def after_learner(held: Held, renewal: Renewal, completed: datetime) -> Outcome:
-    """Return what Totara will hold after the learner completes by themselves; not before the window is open."""
+    """Return Totara's state after the learner completes. This has no effect before the window opens."""
     if held.state is State.CERTIFIED:
         return Outcome(held, Effect.NOTHING, "the learner is certified and the window is not open")
     dates = by_learner(renewal, completed, held.expires, held.due)
@@ -136,10 +137,10 @@ def after_learner(held: Held, renewal: Renewal, completed: datetime) -> Outcome:
 
 
 def hourly(held: Held, now: datetime) -> tuple[Held, tuple[Step, ...]]:
-    """Return what Totara will hold after its hourly step at ``now``, and what the step did.
+    """Return Totara's state after its hourly task at ``now``, and the transitions made.
 
-    It opens windows that have begun, with a copy to the history, and then ends what is past its expiry: a record long
-    past both goes through both at once. Who is suspended is passed over, and caught up on when no longer suspended.
+    The task opens due windows, copying the record to the history, and then expires overdue records. An old record goes
+    through both at once. Suspended users are skipped until they are reactivated.
     """
     moment, steps = instant(now), []
     if held.suspended:
@@ -156,7 +157,7 @@ def hourly(held: Held, now: datetime) -> tuple[Held, tuple[Step, ...]]:
 
 
 def lost_anniversary(held: Held, renewal: Renewal, upload: Upload) -> bool:
-    """Whether the row leaves out the due date that an expired person's next expiry is to be counted from."""
+    """Whether the row omits the due date from which an expired person's next expiry should be counted."""
     return held.state is State.EXPIRED and renewal.method is not Method.COMPLETION and upload.due is None
 
 

@@ -1,8 +1,8 @@
-"""Totara's three recertification methods: what a completion does to expiry and renewal window.
+"""Calculates the expiry and renewal window under Totara's three recertification methods.
 
-Source of the rules: ``get_certiftimebase`` of Totara Learn, the same in 12.9 and 17.3, and what a 17.3 site was seen to
-store. The three callers give it different inputs, so the same completion can get another expiry by upload than by the
-learner's own click.
+The rules come from Totara Learn's ``get_certiftimebase`` (the same in 12.9 and 17.3) and from observing a 17.3 site.
+Its three callers pass different inputs, so an uploaded completion can get a different expiry from one made by the
+learner.
 """
 
 from collections.abc import Callable
@@ -15,12 +15,12 @@ from services.competency.renewal.periods import Period, instant, minus, plus
 from shared.clock import LONDON
 from shared.errors import ConfigurationError
 
-#: More steps than any fixed date needs; a period that makes no way is refused instead of counted for ever.
+# More steps than any fixed date needs. Prevents an endless loop on a period that makes no progress.
 MOST_STEPS: Final = 10_000
 
 
 class Method(StrEnum):
-    """What the next expiry counts from."""
+    """The date from which the next expiry is counted."""
 
     COMPLETION = "completion"
     EXPIRY = "expiry"
@@ -29,7 +29,7 @@ class Method(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Renewal:
-    """How a certification is renewed. ``minimum`` counts for FIXED only; None: the date is never moved on."""
+    """A certification's renewal settings. ``minimum`` applies only to FIXED; None means the date never advances."""
 
     method: Method
     active: Period
@@ -38,10 +38,10 @@ class Renewal:
 
     @classmethod
     def parse(cls, method: str, active: str, window: str, minimum: str = "") -> "Renewal":
-        """Read a certification's settings as Totara stores them: ``3 year``, ``2 month``.
+        """Parse a certification's settings as Totara stores them: ``3 year``, ``2 month``.
 
-        Raises ConfigurationError for an active or window period that is empty or none: Totara cannot certify anyone
-        with it, and an upload that names such a certification fails as a whole.
+        Raises ConfigurationError if the active or window period is empty or zero. Totara cannot certify anyone with
+        such settings, and an upload that names the certification fails entirely.
         """
         active_period, window_period = Period.parse(active), Period.parse(window)
         if active_period is None or window_period is None:
@@ -53,7 +53,7 @@ class Renewal:
 
 @dataclass(frozen=True, slots=True)
 class Dates:
-    """What Totara stores of a completion, as moments in UTC, and why."""
+    """The UTC timestamps that Totara stores for a completion, with the reason."""
 
     completed: datetime
     expires: datetime
@@ -62,20 +62,20 @@ class Dates:
 
     @property
     def baseline(self) -> datetime:
-        """The expiry before anybody extends it."""
+        """The expiry before any extension."""
         return self.expires
 
     @property
     def ordered(self) -> bool:
-        """Whether completion, window and expiry follow each other; else Totara's hourly step never moves the record."""
+        """Whether completion, window and expiry are in order. If not, the hourly task never advances the record."""
         return self.completed <= self.window_opens <= self.expires
 
 
 def dates(renewal: Renewal, completed: datetime, expires: datetime | None, due: datetime | None) -> Dates:
-    """Return what a completion leads to.
+    """Return the dates that result from a completion.
 
-    ``expires`` and ``due`` are what the caller gives the rule: see ``by_learner``, ``by_upload``, ``by_history``.
-    Moments without offset are UK time. Raises ConfigurationError for periods that lead out of the calendar.
+    For ``expires`` and ``due``, see ``dates_for_learner``, ``dates_for_upload`` and ``dates_for_history``. Naive
+    timestamps are UK time. Raises ConfigurationError if a date is out of range.
     """
     done = instant(completed)
     base, why = _base(renewal, done, instant(expires) if expires else None, instant(due) if due else None)
@@ -101,12 +101,12 @@ def by_upload(renewal: Renewal, completed: datetime, baseline: datetime | None, 
 
 
 def by_history(renewal: Renewal, completed: datetime, due: datetime | None) -> Dates:
-    """Return the dates of a row that an upload puts in the history: counted as if there had been nothing before."""
+    """Return the dates of an uploaded history row, calculated as if there were no earlier record."""
     return dates(renewal, completed, None, due)
 
 
 def _shown(base: datetime) -> str:
-    """Return a moment in UK time; at midnight it is a day."""
+    """Format a timestamp in UK time, omitting the time at midnight."""
     return f"{base.astimezone(LONDON):%Y-%m-%d %H:%M}".removesuffix(" 00:00")
 
 
@@ -125,7 +125,7 @@ def _base(
 
 
 def _expiry(renewal: Renewal, completed: datetime, expires: datetime) -> tuple[datetime, str]:
-    """Both ends of the window belong to it."""
+    """Return the base date under the expiry method. The window includes both of its ends."""
     if completed > expires:
         return completed, "the completion, as it came after the expiry"
     if minus(expires, renewal.window) > completed:
@@ -145,7 +145,7 @@ def _fixed(renewal: Renewal, completed: datetime, set_before: datetime | None) -
 
 
 def _walk(base: datetime, go_on: Callable[[datetime], bool], step: Callable[[datetime], datetime]) -> datetime:
-    """Step on while the rule says so. Raises ConfigurationError where periods make no way."""
+    """Apply ``step`` while the condition holds. Raises ConfigurationError if that does not end."""
     for _ in range(MOST_STEPS):
         if not go_on(base):
             return base

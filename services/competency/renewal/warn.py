@@ -1,6 +1,6 @@
-"""Where ESR and the LMS would come to hold different dates, or an upload would do harm; each with code and sentence.
+"""Warnings that ESR and the LMS would hold different dates, or that an upload would do harm.
 
-Sentences name dates, and no person. ``WITHHOLD`` are the codes for which a row is better not sent.
+Messages contain dates but no personal data. Rows with a code in ``WITHHOLD_CODES`` should not be sent.
 """
 
 from collections import Counter
@@ -27,7 +27,7 @@ from shared import codes
 
 
 class Code(codes.Code):
-    """What a warning is about; the codes stay as they are."""
+    """Renewal warning codes. The codes are stable."""
 
     DATES_DIFFER = (
         "RW01",
@@ -121,7 +121,7 @@ class Code(codes.Code):
     )
 
 
-#: A row with one of these does nothing good in the LMS, or harm: keep it back, or put it in the history by itself.
+# A row with one of these codes is useless or harmful in the LMS. Withhold it, or upload it as history only.
 WITHHOLD: Final = frozenset({
     Code.PAST_EXPIRY, Code.OLDER_THAN_HELD, Code.HELD_ALREADY, Code.STALE_FOR_UNCERTIFIED, Code.INCONSISTENT,
     Code.TWICE_IN_FILE, Code.CURRENT_IN_FILE,
@@ -130,7 +130,7 @@ WITHHOLD: Final = frozenset({
 
 @dataclass(frozen=True, slots=True)
 class Warned:
-    """One warning."""
+    """A warning code with its message."""
 
     code: Code
     sentence: str
@@ -139,9 +139,9 @@ class Warned:
 def warnings(
     held: Held, renewal: Renewal, upload: Upload, now: datetime, esr: Expiry | None = None
 ) -> tuple[Warned, ...]:
-    """Return where an upload at ``now`` would lead ESR and the LMS apart, or harm the record; none is good news.
+    """Return warnings that an upload at ``now`` would harm the record or make ESR and the LMS differ.
 
-    ``esr``: the expiry ESR holds or works out for the same achievement, None where it is not asked.
+    ``esr_expiry`` is ESR's expiry for the same achievement, or None to skip that comparison.
     """
     after = after_upload(held, renewal, upload)
     found = [*_about_row(held, upload, now)]
@@ -155,10 +155,10 @@ def warnings(
 def warn_file(
     rows: Sequence[tuple[str, str, date]], current: Mapping[tuple[str, str], date]
 ) -> tuple[tuple[int, Warned], ...]:
-    """Return the warnings about rows of one file by their index.
+    """Return the warnings for the rows of one file, with their indexes.
 
-    A row is person, certification and UK day of completion; ``current``: the day each is certified on now. A newer date
-    and the current one of a person in one file break the upload off half-way, and lose completions of others in it.
+    A row is a person, a certification and a UK completion date. ``current`` holds the dates now certified. A file with
+    both a person's current date and a newer one aborts midway and loses other people's completions.
     """
     counted = Counter(row[:2] for row in rows)
     found = []

@@ -1,1 +1,1 @@
-"""Certifications that went into the LMS in files which nobody answers: written again until the LMS shows them."""
+"""Tracks certifications sent to the LMS in unacknowledged files, and rewrites them until the LMS shows them."""

@@ -1,7 +1,7 @@
-"""Looks whether the LMS shows what was written into files for it, and has it written again where it does not.
+"""Verifies that the LMS shows the certifications written to upload files, and retries those it does not.
 
-A file can get lost before somebody submits it, or the LMS refuses a row and tells nobody but the administrator who
-submitted it. What a later report does not show is announced once more, a few times; then it is left to a person.
+A file can be lost before it is submitted, or the LMS can reject a row and notify only the submitter. A certification
+missing from a later report is republished a few times, then flagged for an operator.
 """
 
 from collections.abc import Iterable, Sequence
@@ -26,13 +26,13 @@ from shared.db.unit import Unit, Work
 from shared.lms.product import Capability
 
 PATIENCE: Final = timedelta(days=2)
-"""How long after a file was written a report may lack it: somebody submits it, and then it waits for the LMS's cron."""
+"""How long a report may lack a written row: someone must submit the file, and then the LMS's cron must run."""
 
 TIMES: Final = 3
-"""How often the same is written."""
+"""How many times the same certification is written."""
 
 PEOPLE: Final = 500
-"""People looked at in one transaction."""
+"""People checked in one transaction."""
 
 NOT_SHOWN: Final = f"{Code.NOT_SHOWN} It was written {TIMES} times, and the LMS does not show it."
 
@@ -40,7 +40,7 @@ log = structlog.get_logger(__name__)
 
 
 class Uploads:
-    """Looks after the trusts whose LMS takes learning as files on a form."""
+    """Verifies uploads for trusts whose LMS receives training as manually uploaded files."""
 
     def __init__(self, work: Work, deriver: Deriver, trusts: Iterable[TrustConfig]) -> None:
         self._work = work
@@ -49,7 +49,7 @@ class Uploads:
         self._vpds = {trust.vpd for trust in trusts if Capability.MANUAL_UPLOAD in trust.lms.learning_capabilities}
 
     async def on_events(self, unit: Unit, heard: Sequence[events.Event]) -> None:
-        """Note what was written into files, and whose LMS has told something since."""
+        """Record what was written to files, and which trusts' LMSs have reported since."""
         moment, mine = self._work.clock.now(), [one for one in heard if one.vpd in self._vpds]
         written: dict[UploadKey, int] = {}
         for one in mine:
@@ -61,7 +61,7 @@ class Uploads:
         await store.note_told(unit.connection, told, moment - PATIENCE)
 
     async def run(self) -> int:
-        """Look for what was written for some people; return how many things were looked for."""
+        """Verify the uploads of a batch of people. Return the number of uploads checked."""
         if not self._vpds:
             return 0
         async with self._work.unit() as unit:
@@ -80,7 +80,7 @@ class Uploads:
                 key = (row.vpd, row.person_id)
                 one = held.get(key, {}).get(("esr", row.key))
                 if one is None or (one.decision.verdict, one.revision) != ("certification", row.revision):
-                    done.append((*key, row.key))  # it was decided otherwise since
+                    done.append((*key, row.key))  # the decision has changed since
                 elif shown(facts.get(key, ()), one.decision, mappings[row.vpd].dates.same_within_days):
                     done.append((*key, row.key))
                     changed += _warned(key, one, warn=False)
@@ -98,7 +98,7 @@ class Uploads:
 
 
 def _warned(key: PersonKey, one: Held, *, warn: bool) -> list[tuple[PersonKey, Held]]:
-    """Return the decision with or without the warning that the LMS does not show it, if that is a change."""
+    """Return the decision with the not-shown warning added or removed, if that changes it."""
     others = tuple(said for said in one.decision.warnings if not said.startswith(Code.NOT_SHOWN))
     warnings = (*others, NOT_SHOWN) if warn else others
     if warnings == one.decision.warnings:

@@ -1,4 +1,4 @@
-"""The SQL of what was written into files for the LMS and is yet to be seen there."""
+"""Queries for certifications written to upload files and not yet seen in the LMS."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
@@ -15,26 +15,26 @@ UploadKey = tuple[str, str, str]
 
 
 async def note_written(connection: AsyncConnection, written: Mapping[UploadKey, int], moment: datetime) -> None:
-    """Note what was written, with the revisions of the decisions."""
+    """Record the uploads written, with the revisions of their decisions."""
     if written:
         revisions = [written[key] for key in sorted(written)]
         await connection.execute(_WRITTEN, _columns(written) | {"revision": revisions, "moment": moment})
 
 
 async def note_told(connection: AsyncConnection, vpds: Iterable[str], before: datetime) -> None:
-    """Have what was written before a moment looked for: the LMS of these trusts has told something since."""
+    """Mark uploads written before ``before`` for checking, because these trusts' LMSs have since reported."""
     if told := sorted(set(vpds)):
         await connection.execute(_TOLD, {"vpd": told, "before": before})
 
 
 async def people_due(connection: AsyncConnection, limit: int) -> list[PersonKey]:
-    """Return some people for whom something is to be looked for."""
+    """Return people with uploads to check."""
     query = select(UPLOADS.c.vpd, UPLOADS.c.person_id).where(UPLOADS.c.due).distinct().limit(limit)
     return [(row.vpd, row.person_id) for row in await connection.execute(query)]
 
 
 async def due(connection: AsyncConnection, people: Sequence[PersonKey]) -> Sequence[Row[Any]]:
-    """Return what is to be looked for. The caller holds the locks on these people: no replica does it twice."""
+    """Return the uploads to check. The caller must hold these people's locks, so no other replica checks them."""
     mine = tuple_(UPLOADS.c.vpd, UPLOADS.c.person_id).in_(people)
     return (await connection.execute(select(UPLOADS).where(UPLOADS.c.due, mine))).all()
 
@@ -42,7 +42,7 @@ async def due(connection: AsyncConnection, people: Sequence[PersonKey]) -> Seque
 async def settle(
     connection: AsyncConnection, looked: Iterable[UploadKey], again: Iterable[UploadKey], done: Iterable[UploadKey]
 ) -> None:
-    """Note what was looked for, and of that what is to be written again and what is seen or no longer wanted."""
+    """Mark uploads as checked, schedule retries, and delete those now shown or no longer needed."""
     for statement, keys in ((_LOOKED, looked), (_AGAIN, again), (_DONE, done)):
         await connection.execute(statement, _columns(keys))
 
@@ -66,7 +66,7 @@ UPDATE competency.uploads u SET due = true
 WHERE u.vpd = ANY(CAST(:vpd AS text[])) AND NOT u.due AND u.written_at < :before
     AND EXISTS (SELECT 1 FROM competency.facts f WHERE f.vpd = u.vpd AND f.entity = 'certification')
 """)
-"""Only a report of everybody's certifications shows who lacks one; a file of completions says nothing of the others."""
+"""Only a full certification report reveals missing rows. A completion file covers only the people in it."""
 
 _KEYS: Final = (
     "unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:key AS text[])) AS t(vpd, person_id, key)"

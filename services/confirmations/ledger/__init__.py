@@ -1,1 +1,1 @@
-"""The ledger of completions: where each stands, and the counts over all of them."""
+"""The completion ledger: the status of each completion, and overall statistics."""

@@ -1,4 +1,4 @@
-"""Answers of ESR that somebody has to see to."""
+"""Reports ESR confirmations that need attention."""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -18,7 +18,7 @@ _LATEST: Final = select(func.max(FINDINGS.c.found_at)).where(FINDINGS.c.stands)
 
 
 async def matters(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Matter]:
-    """Return how many answers are overdue, and how many are odd."""
+    """Return the numbers of overdue and unmatched confirmations as issues."""
     found = []
     at_work = await figures.at_work(connection, [trust.vpd for trust in trusts])
     for trust in trusts:

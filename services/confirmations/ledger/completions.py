@@ -1,4 +1,4 @@
-"""The ledger of completions: each from the LMS's word to where it stands now, with every item and answer between."""
+"""The completion ledger: each completion from the LMS's report to its status, with items and confirmations."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -28,10 +28,9 @@ async def ledger(
     after: str = "",
     limit: int = MOST_LIVES,
 ) -> dict[str, Any]:
-    """Return a page of completions by person and key, and where the next begins (empty: none).
+    """Return a page of completions by person and key, and the next cursor (empty after the last page).
 
-    ``asked``: any of person_id, key, reference and sent_file; none means all. Raises ValueError for an ``after`` that
-    no page ended with.
+    ``filters`` may hold person_id, key, reference and sent_file. Raises ValueError if ``after`` is not a valid cursor.
     """
     lives, last = await _lives(connection, vpd, asked, after, limit)
     told = await _told(connection, vpd, lives)
@@ -46,7 +45,7 @@ async def ledger(
 async def _lives(
     connection: AsyncConnection, vpd: str, asked: Mapping[str, str], after: str, limit: int
 ) -> tuple[list[Life], str]:
-    """Return which completions are asked about: those told of, and those of which only an item is known."""
+    """Return a page of matching completion keys, including completions known only from an item."""
     place = tuple(after.split("~", 1)) if after else ("", "")
     if len(place) != 2:
         raise ValueError("not the end of a page")
@@ -140,7 +139,7 @@ def _one(
 
 
 def about_withheld(told: Row[Any]) -> dict[str, str]:
-    """Return why a completion was not sent when that was last told."""
+    """Return the latest reason for withholding a completion."""
     return {"code": told.withheld_code}
 
 

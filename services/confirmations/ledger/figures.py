@@ -1,4 +1,4 @@
-"""Counts that answer from an index or from the counts of files, however many items there are."""
+"""Statistics computed from indexes or per-file counts, so they stay fast however many items there are."""
 
 # ruff: noqa: S608 - statements are made of constants
 
@@ -16,16 +16,16 @@ from shared.choices import MOST_ROWS
 from shared.codes import ConfirmationCode as C
 
 MOST: Final = MOST_ROWS
-"""Rows of a page at most."""
+"""Maximum rows in a page."""
 
 LOOK_BACK: Final = 400
-"""Days after which nobody is asked any more about a refusal."""
+"""Days after which a refusal no longer counts as unresolved."""
 
 _LATER: Final = ITEMS.alias("later")
 
 
 def repeated() -> ColumnElement[bool]:
-    """Whether an item was sent again later under its reference: then the later one is waited for."""
+    """Whether an item was later resent under the same reference, in which case the later one is awaited."""
     return exists().where(
         _LATER.c.vpd == ITEMS.c.vpd,
         _LATER.c.reference == ITEMS.c.reference,
@@ -45,7 +45,7 @@ def _followed() -> ColumnElement[bool]:
 
 
 def number_of(condition: ColumnElement[bool]) -> ColumnElement[int]:
-    """Return how many rows are so, as a column."""
+    """Return a column that counts the rows meeting a condition."""
     return cast(func.count().filter(condition), Integer)
 
 
@@ -73,10 +73,10 @@ async def open_now(connection: AsyncConnection, vpd: str) -> dict[str, Any]:
 
 
 async def refused(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
-    """Return refusals by ESR's code, with plain words, what to do, how many and the oldest.
+    """Return refusals by ESR's code, with the meaning, the remedy, the count and the oldest date.
 
-    ``standing``: nothing was sent for the same completion since; of the ``LOOK_BACK`` days before the newest completion
-    file only.
+    ``standing`` counts those with nothing sent since for the same completion, within ``REFUSAL_LOOKBACK_DAYS`` of the
+    newest completion file.
     """
     newest = select(func.max(SENT_FILES.c.sent_on)).where(SENT_FILES.c.vpd == vpd).scalar_subquery()
     standing = and_(ITEMS.c.sent_on > newest - LOOK_BACK, ~_followed())
@@ -98,7 +98,7 @@ async def refused(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]
 
 
 async def at_work(connection: AsyncConnection, vpds: Sequence[str]) -> set[str]:
-    """Return those of the trusts that have open items or odd answers."""
+    """Return the trusts that have open items or unresolved anomalies."""
     return set(await connection.scalars(_AT_WORK, {"vpds": list(vpds)}))
 
 
@@ -110,7 +110,7 @@ _AT_WORK: Final = text(
 
 
 async def count_unmatched(connection: AsyncConnection, vpd: str) -> int:
-    """Return how many odd answers stand."""
+    """Count the unresolved anomalies."""
     query = select(func.count()).select_from(FINDINGS).where(FINDINGS.c.vpd == vpd, FINDINGS.c.stands)
     return (await connection.scalar(query)) or 0
 
@@ -118,7 +118,7 @@ async def count_unmatched(connection: AsyncConnection, vpd: str) -> int:
 async def unmatched(
     connection: AsyncConnection, vpd: str, after: str = "", limit: int = MOST
 ) -> tuple[list[dict[str, Any]], str]:
-    """Return a page of odd answers that stand, and where the next begins (empty: none)."""
+    """Return a page of unresolved anomalies, and the next cursor (empty after the last page)."""
     elsewhere = exists().where(ITEMS.c.vpd == FINDINGS.c.vpd, ITEMS.c.reference == FINDINGS.c.reference)
     reason = case((and_(FINDINGS.c.reason == C.C102, elsewhere), literal(str(C.C103))), else_=FINDINGS.c.reason)
     place = tuple_(FINDINGS.c.file, FINDINGS.c.line, FINDINGS.c.reason)
@@ -146,7 +146,7 @@ async def unmatched(
 async def nights(
     connection: AsyncConnection, vpd: str, *, since: date | None = None, until: date | None = None
 ) -> list[dict[str, Any]]:
-    """Return the sum of each day's files, newest first: sent = confirmed + refused + open, each open item named."""
+    """Return each day's totals, newest first, with open references. Sent = confirmed + refused + open."""
     columns = {"vpd": vpd, "since": since, "until": until, "most": MOST}
     rows = list(await connection.execute(_NIGHTS, columns))
     return [
@@ -162,9 +162,9 @@ async def nights(
 async def sent_files(
     connection: AsyncConnection, vpd: str, after: str = "", limit: int = MOST, *, only: str = ""
 ) -> tuple[list[dict[str, Any]], str]:
-    """Return a page of completion files (or the one called ``only``), newest day first, and where the next begins.
+    """Return a page of completion files (or just ``only``), newest first, and the next cursor.
 
-    That is empty after the last page.
+    The cursor is empty after the last page.
     """
     day, _, file = after.partition("~")
     columns = {
@@ -188,7 +188,7 @@ async def sent_files(
 
 
 NAMED: Final = 100
-"""References of open items that are named for a file or a night; `list --state open` has all."""
+"""Open references listed for a file or a day. `list --state open` shows them all."""
 
 _OPEN_OF: Final = (
     "(SELECT i.reference FROM confirmations.items i WHERE i.vpd = f.vpd AND i.state = 'open' AND {same} "

@@ -1,4 +1,4 @@
-"""Where a completion stands and what comes next, in words. No I/O here."""
+"""Describes a completion's status and next step. No I/O."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -8,9 +8,9 @@ from shared.answers.words import REMEDIES
 
 
 def stands(told: Any, items: Sequence[dict[str, Any]], differences: Sequence[dict[str, Any]]) -> dict[str, str]:  # noqa: ANN401 - a row
-    """Return state, code and what comes next, by the newest item and what the LMS last said.
+    """Return the state, code and next step, from the newest item and the LMS's latest report.
 
-    ``told``: the completion as last told, None when only items are known of it.
+    ``completion`` is the stored completion, or None if only its items are known.
     """
     withdrawn = told is not None and told.withdrawn > told.revision
     if not items:

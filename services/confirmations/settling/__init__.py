@@ -1,1 +1,1 @@
-"""Settling: ESR's answers matched to what was sent."""
+"""Matches ESR's confirmations to the items sent."""

@@ -1,6 +1,6 @@
-"""Which completion file an answer is about: the one that the ``CFH`` before it in its confirmation file names.
+"""Attributes each confirmation to a completion file: the one named by the preceding ``CFH``.
 
-Lines may be heard in any order, so this is certain only once every line up to the answer is here, or the file complete.
+Lines can arrive in any order, so this is certain only when all earlier lines have arrived or the file is complete.
 """
 
 from collections.abc import Collection, Sequence
@@ -13,29 +13,29 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.confirmations.locks import FileKey
 
 SILENT: Final = "DUPLICATE"
-"""Status of an answer to a file that says nothing of its records: they were answered before."""
+"""Status of a file confirmation whose records are ignored because they were confirmed earlier."""
 
 MOST: Final = 2000
-"""Lines looked at in one transaction, however many have waited for one that was missing."""
+"""Limits a transaction even if many lines were waiting for a missing one."""
 
 
 @dataclass(slots=True)
 class Attributed:
-    """What a confirmation file has become certain of."""
+    """The result of attributing the lines of confirmation files."""
 
     pairs: set[tuple[str, str, str]] = field(default_factory=set)
-    """(trust, completion file, reference) of answers to look at."""
+    """(trust, completion file, reference) of the confirmations to match."""
     files: set[FileKey] = field(default_factory=set)
-    """Completion files that were answered."""
+    """Completion files that were confirmed."""
     waiting: list[tuple[str, str, int]] = field(default_factory=list)
-    """Lines of which it is not certain yet what they answer."""
+    """Lines that cannot be attributed yet."""
     more: set[FileKey] = field(default_factory=set)
-    """Confirmation files of which there is more to look at in another transaction."""
+    """Confirmation files with more lines for another transaction."""
     writes: list[tuple[TextClause, dict[str, Any]]] = field(default_factory=list)
-    """What to write down, once the completion files are locked too."""
+    """Statements to run once the completion files are also locked."""
 
     async def write(self, connection: AsyncConnection) -> None:
-        """Write down what was found."""
+        """Run the deferred statements."""
         for statement, columns in self.writes:
             await connection.execute(statement, columns)
 
@@ -43,9 +43,9 @@ class Attributed:
 async def attribute(
     connection: AsyncConnection, key: FileKey, lines: Collection[int], found: Attributed, *, first: bool = True
 ) -> None:
-    """Find out what the answers of one confirmation file are about; ``lines`` are those just heard of.
+    """Attribute the confirmations in one file. ``lines`` are those just received.
 
-    Locks the confirmation file and writes nothing. ``first``: this is not the continuation of what was ``more``.
+    Locks the confirmation file and writes nothing. ``first`` is false when continuing a file listed in ``more``.
     """
     of = {"vpd": key[0], "file": key[1]}
     held = (await connection.execute(_LOCK, of)).one()
@@ -77,7 +77,7 @@ async def attribute(
 
 
 async def _extend(connection: AsyncConnection, of: dict[str, Any], prefix: int, *, complete: bool) -> tuple[int, bool]:
-    """Return the line up to which all is here, and whether there may be more than is looked at in one go."""
+    """Return the last line of the gapless prefix, and whether more lines may remain after this batch."""
     lines = list(await connection.scalars(_KNOWN, of | {"prefix": prefix, "most": MOST}))
     for line in lines:
         if line != prefix + 1 and not complete:

@@ -1,4 +1,4 @@
-"""What ESR's answers to a completion file as a whole say of its records, and what is odd about them. No I/O here."""
+"""Derives record outcomes and anomalies from ESR's confirmation of a whole file. No I/O."""
 
 from collections.abc import Container, Sequence
 
@@ -7,9 +7,9 @@ from shared.codes import ConfirmationCode as C
 
 
 def whole_file(heads: Sequence[FileAnswer], detail: Detail, not_silent: Container[str] = ()) -> Whole | None:
-    """Return what the newest answer to a file that says something of its records says of them; None when none does.
+    """Return the record outcome implied by the newest file confirmation that implies one, or None.
 
-    ``not_silent``: confirmation files that name the records in question, and so do not confirm them by silence.
+    ``not_silent`` holds confirmation files that name these records, and so do not confirm them by omission.
     """
     found: Whole | None = None
     stands = False
@@ -18,7 +18,7 @@ def whole_file(heads: Sequence[FileAnswer], detail: Detail, not_silent: Containe
         if outcome is None or (found and stands and found.outcome == outcome):
             continue
         by_silence = detail == "exceptions_only" and outcome.state == "confirmed"
-        # After an answer that does not count, the next is news for these records as it is for the file's others.
+        # After a confirmation that does not apply, the next one is new for these records, as for the file's others.
         stands = not (by_silence and head.version.file in not_silent)
         if stands:
             found = Whole(outcome, head.version)
@@ -31,13 +31,13 @@ def _implied(head: FileAnswer, detail: Detail) -> Outcome | None:
     if detail == "file_only":
         return Outcome("confirmed") if head.status == "SUCCESS" else None
     if detail == "exceptions_only" and head.status in ("SUCCESS", "PARTIAL") and head.complete:
-        # Where a refusal is missing, nobody knows which record it is about.
+        # If a refusal line is missing, the refused record cannot be identified.
         return Outcome("confirmed") if head.seen[2] == head.counts[2] else None
     return None
 
 
 def head_findings(head: FileAnswer, detail: Detail, *, confirmed: bool) -> set[str]:
-    """Return what is odd about an answer to a file; ``confirmed``: records of it were confirmed each by itself."""
+    """Return a file confirmation's anomaly codes. ``confirmed`` means some records were confirmed individually."""
     found: set[str] = set()
     if head.status == "FAIL":
         return {C.C110} if confirmed else found

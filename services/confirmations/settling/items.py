@@ -1,4 +1,4 @@
-"""Settles items under the locks of their completion files, tells what changed, and gives each line its fate."""
+"""Matches items under their completion files' locks, publishes changes and records each line's outcome."""
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -23,17 +23,17 @@ from shared.accounting import Fate
 from shared.db.unit import Unit, Work
 
 REST: Final = 2000
-"""Items settled at once by an answer to their file."""
+"""Items resolved in one transaction from their file's confirmation."""
 
 Lines = Mapping[FileKey, Collection[int]]
-"""Lines heard of, by confirmation file."""
+"""Lines received, by confirmation file."""
 
 Heads = Mapping[FileKey, Sequence[FileAnswer]]
-"""Answers to completion files as a whole, by completion file."""
+"""File confirmations, by completion file."""
 
 
 class Settler:
-    """Brings items to where the answers stored so far put them. Every method may run at any time, in any replica."""
+    """Updates items from the confirmations stored so far. Any replica may run any method at any time."""
 
     def __init__(self, work: Work, details: Mapping[str, Detail]) -> None:
         """``details``: which records each trust's confirmations list."""
@@ -41,7 +41,7 @@ class Settler:
         self._details = details
 
     async def answered(self, unit: Unit, lines: Lines, *, first: bool = True) -> Attributed:
-        """Settle what lines of confirmation files say; return what they are about, and where there is more."""
+        """Match lines of confirmation files. Return their attribution, including files with lines remaining."""
         found = Attributed()
         for key in sorted(lines):
             await attribute(unit.connection, key, lines[key], found, first=first)
@@ -51,13 +51,13 @@ class Settler:
         return found
 
     async def sent(self, unit: Unit, pairs: Collection[Pair]) -> set[FileKey]:
-        """Settle items that were just heard of; return their files."""
+        """Match newly received items. Return their files."""
         files = {pair[:2] for pair in pairs}
         await self._settle(unit, set(pairs), files, Attributed())
         return files
 
     async def rest(self, files: Collection[FileKey]) -> None:
-        """Settle what has no answer of its own by the answers to its file, in as many transactions as it takes."""
+        """Apply file confirmations to items with none of their own, in as many transactions as needed."""
         for file in sorted(files):
             position = 0
             while position >= 0:
@@ -92,7 +92,7 @@ class Settler:
         return self._details.get(file[0], "every_record")
 
     async def _pairs(self, unit: Unit, pairs: Collection[Pair], heads: Heads) -> None:
-        """Settle the items of each reference in a file."""
+        """Match the items of each reference in a file."""
         items, answers = await settled_rows.load(unit.connection, pairs)
         changed: list[tuple[Row[Any], Item]] = []
         results: dict[Pair, Settled] = {}
@@ -125,7 +125,7 @@ class Settler:
         await settled_rows.count(unit.connection, counts)
 
     async def _heads(self, unit: Unit, known: set[FileKey], files: Iterable[FileKey]) -> None:
-        """Tell the answers to files that were sent, once, and find what is odd about them."""
+        """Publish the confirmations of sent files once, and record their anomalies."""
         rows = await settled_rows.heads(unit.connection, files)
         failed = {(row.vpd, row.sent_file) for row in rows if row.status == "FAIL"}
         confirmed = await settled_rows.with_confirmed(unit.connection, failed)
@@ -154,7 +154,7 @@ def _columns(row: Row[Any], now: Item, revision: int, settled_at: datetime | Non
 
 
 def announce(unit: Unit, row: Row[Any], now: Item, revision: int) -> None:
-    """Tell how ESR answered an item."""
+    """Publish ESR's outcome for an item."""
     said: Outcome = now.outcome
     about: dict[str, Any] = {
         "vpd": row.vpd, "cause": events.Cause(CMC, now.version.file, now.version.file_no), "reference": row.reference,
@@ -172,7 +172,7 @@ def announce(unit: Unit, row: Row[Any], now: Item, revision: int) -> None:
 
 
 def announce_file(unit: Unit, row: Row[Any]) -> None:
-    """Tell how ESR answered a whole file."""
+    """Publish ESR's outcome for a whole file."""
     event = events.CompletionFileAnswered(
         vpd=row.vpd, cause=events.Cause(CMC, row.file, row.file_no), sent_file=row.sent_file, status=row.status,
         code=row.code,

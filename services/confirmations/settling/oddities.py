@@ -1,4 +1,4 @@
-"""What is odd about answers: stored while it stands, mended when it does so no longer; ``watch`` tells it."""
+"""Stores anomalies in confirmations and resolves those that no longer apply. ``monitor`` publishes them."""
 
 # ruff: noqa: S608 - statements are made of constants
 
@@ -20,14 +20,14 @@ Line = tuple[str, str, int]
 """(trust, confirmation file, line)."""
 
 UNFIT: Final = (C.C101, C.C102, C.C103, C.C108)
-"""What is told of an answer while nothing fits it."""
+"""Codes reported for a confirmation while it matches nothing."""
 
 _OF_ITEMS: Final = (C.C104, C.C105, C.C106, C.C111)
 _OF_HEADS: Final = (C.C107, C.C109, C.C110)
 
 
 async def save_findings(connection: AsyncConnection, results: Mapping[Pair, Settled]) -> None:
-    """Store what is odd about answers that fit, and mend what is so no longer."""
+    """Store the anomalies of matched confirmations, and resolve those that no longer apply."""
     found: dict[tuple[str, str, int, str], dict[str, Any]] = {}
     looked: list[Line] = []
     for (vpd, sent_file, reference), result in results.items():
@@ -42,7 +42,7 @@ async def save_findings(connection: AsyncConnection, results: Mapping[Pair, Sett
 
 
 async def save_head_findings(connection: AsyncConnection, findings: Mapping[Line, tuple[Row[Any], set[str]]]) -> None:
-    """Store what is odd about answers to files, mend what is so no longer, and note that the files are known."""
+    """Store and resolve the anomalies of file confirmations, and mark their files as known."""
     found = {
         (*line, reason): {"file_no": row.file_no, "reference": "", "sent_file": row.sent_file}
         for line, (row, odd) in findings.items()
@@ -74,13 +74,13 @@ async def _store(
 
 
 async def mend(connection: AsyncConnection, lines: Sequence[Line], reasons: Sequence[str]) -> None:
-    """Say that what these lines were told to be odd for stands no longer."""
+    """Mark the anomalies with these codes on these lines as resolved."""
     for line in lines:
         await connection.execute(_mended(line, reasons))
 
 
 def _mended(line: Line, reasons: Sequence[str]) -> Any:  # noqa: ANN401 - a statement
-    """Say that findings stand no longer; what nobody was told of never was."""
+    """Build the statement that resolves anomalies. One resolved before it is published is never reported."""
     of = (FINDINGS.c.vpd == line[0], FINDINGS.c.file == line[1], FINDINGS.c.line == line[2])
     return update(FINDINGS).where(*of, FINDINGS.c.reason.in_(reasons)).values(stands=False)
 

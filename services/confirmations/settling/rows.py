@@ -1,4 +1,4 @@
-"""Rows that settling reads and writes; whoever calls holds the locks of the completion files concerned."""
+"""Queries used in matching. Callers must hold the locks of the completion files concerned."""
 
 # ruff: noqa: S608 - statements are made of constants
 
@@ -18,14 +18,14 @@ from shared.facts import Version
 
 
 def as_item(row: Row[Any]) -> Item:
-    """Read an item."""
+    """Convert a row to an item."""
     outcome = Outcome(row.state, row.code, row.warning, row.esr_record_id)
     version = Version(row.answer_file, row.answer_no, row.answer_line)
     return Item(row.position, row.change, outcome, version, row.own, row.person_id)
 
 
 def as_head(row: Row[Any]) -> FileAnswer:
-    """Read an answer to a file."""
+    """Convert a row to a file confirmation."""
     return FileAnswer(
         Version(row.file, row.file_no, row.line),
         row.status,
@@ -48,7 +48,7 @@ def _as_answer(row: Row[Any]) -> Answer:
 async def load(
     connection: AsyncConnection, pairs: Collection[Pair]
 ) -> tuple[dict[Pair, list[Row[Any]]], dict[Pair, list[Answer]]]:
-    """Return items, locked, and answers of each reference in a file."""
+    """Return the items (locked) and the confirmations for each reference in a file."""
     columns = _pairs(pairs)
     items: dict[Pair, list[Row[Any]]] = defaultdict(list)
     answers: dict[Pair, list[Answer]] = defaultdict(list)
@@ -60,19 +60,19 @@ async def load(
 
 
 async def heads(connection: AsyncConnection, files: Iterable[FileKey]) -> list[Row[Any]]:
-    """Return every answer to each completion file as a whole."""
+    """Return every file confirmation for these completion files."""
     return list(await connection.execute(_HEADS, _files(files)))
 
 
 async def with_confirmed(connection: AsyncConnection, files: Iterable[FileKey]) -> set[FileKey]:
-    """Return the completion files of which a record was confirmed by an answer of its own."""
+    """Return the completion files with at least one individually confirmed record."""
     return {(row.vpd, row.sent_file) for row in await connection.execute(_CONFIRMED, _files(files))}
 
 
 async def without_answer(
     connection: AsyncConnection, file: FileKey, settled_by: Version, after: int, most: int
 ) -> list[Row[Any]]:
-    """Return items of a file without an answer of their own that another line than this one settled, or none."""
+    """Return a file's items that have no confirmation of their own and were not resolved by ``settled_by``."""
     query = (
         select(ITEMS.c.position, ITEMS.c.reference)
         .where(
@@ -88,7 +88,7 @@ async def without_answer(
 
 
 async def save(connection: AsyncConnection, rows: Sequence[dict[str, Any]]) -> None:
-    """Store where items stand."""
+    """Store the items' outcomes."""
     if rows:
         keys = ("vpd", "sent_file", "position")
         statement = (
@@ -112,7 +112,7 @@ async def count(connection: AsyncConnection, counts: Mapping[FileKey, Counter[st
 
 
 async def save_fits(connection: AsyncConnection, pairs: Collection[Pair]) -> None:
-    """Note that the answers of these references have found what they answer."""
+    """Mark the confirmations of these references as matched."""
     if pairs:
         rows = list(await connection.execute(_FITS, _pairs(pairs)))
         await oddities.mend(connection, [(row.vpd, row.file, row.line) for row in rows if row.told], oddities.UNFIT)

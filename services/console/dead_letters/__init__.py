@@ -1,1 +1,1 @@
-"""Dead letters: kept, found, shown, edited, replayed and discarded."""
+"""Stores, searches, shows, edits, replays and discards dead letters."""

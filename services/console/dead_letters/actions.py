@@ -1,7 +1,7 @@
-"""What operators do with dead letters: the same actions for the API, the web pages and the command line.
+"""Operators' actions on dead letters, shared by the API, the web pages and the command line.
 
-Each locks the letters it is about, so that of two people who click at once the second is told that it is done already.
-What is asked of many letters at once is done in stretches, each whole; asking again after a crash does what is left.
+Each action locks its dead letters, so if two people click at once the second is told that it is already done. An action
+on many is done in chunks of one transaction each; repeating it after a crash does the rest.
 """
 
 from collections.abc import Mapping
@@ -32,11 +32,11 @@ from shared.messaging.message import Message
 __all__ = ["Operator", "detail", "summary"]
 
 STRETCH: Final = 500
-"""Letters that are changed in one transaction when many are meant."""
+"""Dead letters that are changed in one transaction."""
 
 
 class Operator:
-    """Acts in one person's name. ``schemas`` knows the form of the trusts' records."""
+    """Performs actions in one operator's name. ``schemas`` validates the trusts' records."""
 
     def __init__(self, work: Work, who: str, schemas: Schemas | None = None) -> None:
         self._work = work
@@ -44,10 +44,10 @@ class Operator:
         self._schemas = schemas or Schemas()
 
     async def replay(self, vpd: str, letter: str, why: str) -> None:
-        """Send a letter's record to the queue it came from. Raises DeadLetterError.
+        """Republish a dead letter's record to its original queue. Raises DeadLetterError.
 
-        The message keeps its id and its version, so what it says can never overwrite anything newer. The letter is
-        ``replayed``, that is sent; it is ``resolved`` when its line has a settled fate.
+        The message keeps its id and version, so it can never overwrite anything newer. The dead letter becomes
+        ``replayed``, and ``resolved`` when its line has a final outcome.
         """
         async with self._work.unit() as unit:
             await self._send(unit, await self._locked(unit, vpd, letter), why)
@@ -55,7 +55,7 @@ class Operator:
     async def edit_and_replay(
         self, vpd: str, letter: str, changes: Mapping[str, str], why: str, expected: int | None = None
     ) -> dict[str, Any]:
-        """Edit and replay in one step, only if nothing is wrong with the record's form then. Raises DeadLetterError."""
+        """Edit and replay in one step, only if the edited record is valid. Raises DeadLetterError."""
         async with self._work.unit() as unit:
             row = await self._locked(unit, vpd, letter)
             changed = await self._edit(unit, row, changes, why, expected)
@@ -68,10 +68,10 @@ class Operator:
     async def edit(
         self, vpd: str, letter: str, changes: Mapping[str, str], why: str, expected: int | None = None
     ) -> dict[str, Any]:
-        """Change columns of a letter's record; an empty value removes the column. The original and each edit are kept.
+        """Change columns of a record; an empty value removes the column. The original and each edit are kept.
 
-        Returns the names of the columns that changed. Raises DeadLetterError when the body is not a record, when the
-        change would make something wrong that was not, or when somebody has edited it since ``expected`` edits.
+        Returns the names of the changed columns. Raises DeadLetterError if the body is not a record, the edit adds a
+        validation error, or the number of edits is no longer ``expected``.
         """
         async with self._work.unit() as unit:
             row = await self._locked(unit, vpd, letter)
@@ -97,11 +97,11 @@ class Operator:
             await self._note(unit, row, "undo", why, {"state": row.state}, {"state": "open"})
 
     async def assign(self, vpd: str, selection: Selection, assignee: str, why: str) -> int:
-        """Say who looks after letters, empty for nobody; return how many there were."""
+        """Assign dead letters to a person, or to nobody if empty; return how many."""
         return await self._change(vpd, selection, "assign", why, {"assignee": assignee})
 
     async def hold(self, vpd: str, selection: Selection, until: datetime | None, why: str) -> int:
-        """Let nobody replay letters before a moment; None ends the hold. Return how many there were."""
+        """Prevent replays until a given time, or end the hold with None; return how many dead letters."""
         return await self._change(vpd, selection, "hold", why, {"hold_until": until})
 
     async def link(self, vpd: str, selection: Selection, ticket: str, why: str) -> int:
@@ -109,7 +109,7 @@ class Operator:
         return await self._change(vpd, selection, "link", why, {"ticket": ticket})
 
     async def note(self, vpd: str, selection: Selection, why: str) -> int:
-        """Write a note beside letters; return how many there were."""
+        """Add a note to dead letters; return how many."""
         return await self._change(vpd, selection, "note", why, {})
 
     @property
@@ -152,7 +152,7 @@ class Operator:
         return changed
 
     async def _change(self, vpd: str, selection: Selection, action: str, why: str, values: Mapping[str, Any]) -> int:
-        """Change letters in stretches, by id."""
+        """Update the selected dead letters in chunks, in id order."""
         done, last = 0, ""
         while True:
             async with self._work.unit() as unit:
@@ -208,7 +208,7 @@ async def next_ids(unit: Unit, vpd: str, selection: Selection, now: datetime, af
 
 
 def again(row: store.AnyRow) -> Message:
-    """Return a letter's message, addressed to the one queue whose consumer gave up on it. Raises DeadLetterError."""
+    """Return a dead letter's message, routed only to the queue where it failed. Raises DeadLetterError."""
     if not row.queue:
         raise DeadLetterError(f"dead letter {row.id} does not say which queue it came from; discard it")
     message = store.message_of(row)
@@ -217,7 +217,7 @@ def again(row: store.AnyRow) -> Message:
 
 
 def sent(moment: datetime) -> dict[str, Any]:
-    """Return what changes of letters that are sent: columns of the table, as values or by what they hold."""
+    """Return the column updates for dead letters that are replayed."""
     return {
         "state": "replayed",
         "replay": LETTERS.c.replay + 1,
@@ -237,6 +237,6 @@ def _told(value: Any) -> Any:  # noqa: ANN401 - a column's value, as JSON
 
 
 def _sentence(found: tuple[Finding, ...]) -> str:
-    """Name what is wrong, and what to do about the first of it."""
+    """Describe the validation errors, with advice for the first."""
     wrong = "; ".join(f"{one.code}: {one.text}" for one in found[:5])
     return ". ".join(filter(None, (wrong, advice(found[0].code))))

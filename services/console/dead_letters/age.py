@@ -1,4 +1,4 @@
-"""How long dead letters have waited: measured all the time, with an alarm, so that none is found days later."""
+"""Monitors the age of open dead letters and raises an alarm, so that none goes unnoticed for days."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -17,14 +17,14 @@ log = structlog.get_logger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Oldest:
-    """A dead letter that has waited longest."""
+    """A trust's oldest open dead letter."""
 
     id: str
     first_at: datetime
 
 
 class Watch:
-    """Looks at the age of each trust's oldest open letter."""
+    """Checks the age of each trust's oldest open dead letter."""
 
     def __init__(self, work: Work, vpds: Sequence[str], limits: Limits | None = None) -> None:
         self._work = work
@@ -33,7 +33,7 @@ class Watch:
         self._alarmed: set[str] = set()
 
     async def run(self) -> int:
-        """Measure every trust; the alarm is logged once, when it goes up. Returns zero: there is never more to do."""
+        """Update every trust's gauges, and log each alarm once when it starts. Returns 0: no work remains."""
         now = self._work.clock.now()
         async with self._work.reading() as connection:
             found = await oldest(connection, self._vpds, now)
@@ -47,7 +47,7 @@ class Watch:
         return 0
 
     async def alarm(self, connection: AsyncConnection, vpd: str) -> dict[str, Any]:
-        """Return the oldest open letter of a trust, its age, and whether that is too much."""
+        """Return a trust's oldest open dead letter, its age, and whether that exceeds the limit."""
         now = self._work.clock.now()
         return self._told((await oldest(connection, [vpd], now)).get(vpd), now)
 

@@ -1,8 +1,8 @@
-"""Whether a letter's record has the form that its consumers ask for: checked before it is sent, and shown beside it.
+"""Validates a dead letter's record, before a replay and for display.
 
-ESR's records are checked against the trust's profile, rows of the LMS's files against what this bridge knows of them,
-events and outcomes against their own types. It is a check of form: what the owner of a record knows besides (a person
-whom nobody has heard of, a newer record) only the owner can say.
+ESR's records are validated against the trust's profile, rows of the LMS's files against their known columns, and events
+and outcomes against their types. Only the format is checked: whether the person is known, or a newer record exists, is
+up to the service that owns the record.
 """
 
 from collections.abc import Callable, Mapping
@@ -27,12 +27,12 @@ _SUBJECTS = {subject.record: subject for subject in SUBJECTS.values()}
 _CODES: Mapping[str, Code] = {str(one): one for kind in (RecordCode, LmsCode, MessageCode) for one in kind}
 _EVENTS = frozenset(events.NAMES.values())
 _OWN: Mapping[str, Callable[[bytes], object]] = {".outcomes": outcomes.decode, bundle.ENDING: bundle.decode}
-"""What services tell each other besides events, by how its type ends."""
+"""Decoders of internal messages other than events, by the suffix of their type."""
 
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One thing that is wrong. ``text`` names columns, never values; ``column`` is empty for the record as a whole."""
+    """One validation error. ``text`` names columns, never values; ``column`` is empty for the whole record."""
 
     code: str
     column: str
@@ -40,22 +40,22 @@ class Finding:
 
     @property
     def told(self) -> dict[str, str]:
-        """As JSON, with what to do."""
+        """The finding as JSON, with its advice."""
         return {"code": self.code, "column": self.column, "text": self.text, "advice": advice(self.code)}
 
 
 def meaning(code: str) -> str:
-    """Return what a code means in plain words; empty for a code nobody here knows."""
+    """Return a code's meaning; empty if the code is unknown."""
     return _CODES[code].meaning if code in _CODES else ""
 
 
 def advice(code: str) -> str:
-    """Return what an operator can do about a code; empty for a code nobody here knows."""
+    """Return a code's advice for operators; empty if the code is unknown."""
     return _CODES[code].advice if code in _CODES else ""
 
 
 class Schemas:
-    """What is known of the form of records, for each trust by its profile."""
+    """Validates records, using each trust's profile."""
 
     def __init__(self, config: BridgeConfig | None = None) -> None:
         self._profiles = {trust.vpd: trust.profile for trust in config.trusts} if config else {}
@@ -67,7 +67,7 @@ class Schemas:
         return profile.records[code].key if profile and code else ()
 
     def check(self, message: Message) -> tuple[Finding, ...]:
-        """Return what is wrong with the form of a letter's body; nothing when it may be sent."""
+        """Return the validation errors of a dead letter's body; empty if it can be replayed."""
         if message.type in _EVENTS:
             return _decoded(lambda: events.decode(message.type, message.body))
         own = next((read for ending, read in _OWN.items() if message.type.endswith(ending)), None)
@@ -102,13 +102,13 @@ class Schemas:
 
 
 def worse(before: tuple[Finding, ...], after: tuple[Finding, ...]) -> tuple[Finding, ...]:
-    """Return what an edit would make wrong that was not wrong before."""
+    """Return the validation errors that an edit would add."""
     known = {(one.code, one.column) for one in before}
     return tuple(one for one in after if (one.code, one.column) not in known)
 
 
 def forget_profiles() -> None:
-    """Read profiles anew at their next use: what one process does for several commands, each of which would."""
+    """Clear the cached profiles, for a process that runs several commands in turn."""
     _loaded.cache_clear()
 
 

@@ -1,9 +1,8 @@
-"""What a replay of a letter would do, as far as ``console`` can honestly know. No I/O here.
+"""Predicts the result of replaying a dead letter, from what ``console`` knows. No I/O here.
 
-Known here are: the record and its edits, the trust's profile, what became of other letters about the same record, and
-the fates that owners announced of lines that once failed. Not known is what the owner of the record holds besides. So
-``apply`` is said of a record whose form is sound and of which nothing newer is known, and ``unknown`` where the cause
-lay outside of the record.
+It knows the record and its edits, the trust's profile, other dead letters about the same record, and the published
+outcomes of lines that once failed. It does not know the owning service's data. So ``apply`` is predicted for a valid
+record with no known newer version, and ``unknown`` where the cause was outside the record.
 """
 
 from dataclasses import dataclass
@@ -22,12 +21,12 @@ OF_FORM: Final = frozenset(
     [str(code) for code in RecordCode if code.startswith("R1")]
     + [str(code) for code in LmsCode if not code.startswith("L2")]
 )
-"""Codes of faults that the check of form finds by itself: where it finds none, the fault is mended."""
+"""Codes that validation detects. If it no longer reports one, the cause is fixed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Known:
-    """What is known of one letter. ``newer``: a newer line about the same record was applied after having failed."""
+    """The inputs of a forecast. ``newer``: a newer line about the same record failed and was then applied."""
 
     state: LetterState
     code: str
@@ -41,7 +40,7 @@ class Known:
 
 @dataclass(frozen=True, slots=True)
 class Forecast:
-    """What a replay would do, and why that is to be expected."""
+    """The expected result of a replay, and the reason."""
 
     expected: Expected
     because: str

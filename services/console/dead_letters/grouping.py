@@ -1,4 +1,4 @@
-"""Dead letters by cause: code, queue and type, never by the text of a reason."""
+"""Groups dead letters by cause: code, queue and type, never the text of the reason."""
 
 from collections import Counter
 from typing import Any, Final
@@ -10,14 +10,14 @@ from services.console.dead_letters.checking import advice, meaning
 from shared.choices import LetterState
 
 COUNTED: Final = 20_000
-"""Letters of one cause that are counted."""
+"""The count of one cause stops here."""
 
 
 async def groups(connection: AsyncConnection, vpd: str, state: LetterState = "open") -> list[dict[str, Any]]:
-    """Return the causes of a trust's letters in one state, the largest first.
+    """Return the causes of a trust's dead letters in one state, largest first.
 
-    ``more``: there are more than ``letters``; counting all of them would take too long. ``first_at`` is when the first
-    line of a group failed first, ``last_at`` when its last line failed last.
+    ``more`` means that the count was capped, because a full count would take too long. ``first_at`` is the first
+    failure of the group's first line, and ``last_at`` the last failure of its last line.
     """
     rows = await connection.execute(_GROUPS, {"vpd": vpd, "state": state, "most": COUNTED + 1})
     return [
@@ -38,7 +38,7 @@ async def groups(connection: AsyncConnection, vpd: str, state: LetterState = "op
 
 
 async def by_code(connection: AsyncConnection, vpd: str) -> tuple[dict[str, int], frozenset[str]]:
-    """Return how many open letters a trust has, by code, and the codes of which there are more than that."""
+    """Return a trust's open dead letter counts by code, and the codes whose count was capped."""
     counted: Counter[str] = Counter()
     causes = await groups(connection, vpd)
     for one in causes:
@@ -59,4 +59,4 @@ _GROUPS: Final = text(
     "WHERE vpd = :vpd AND state = :state AND cause = c.cause ORDER BY file_no DESC, line DESC, id DESC LIMIT 1) l "
     "WHERE c.cause IS NOT NULL ORDER BY n.letters DESC, c.cause"
 )
-"""Goes from cause to cause by the index, and counts no further than is asked for."""
+"""Skips from cause to cause through the index, and counts only up to the limit."""

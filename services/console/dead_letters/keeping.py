@@ -1,4 +1,4 @@
-"""Dead letters as they come: kept, a batch in few statements."""
+"""Stores incoming dead letters, a batch in a few statements."""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import datetime
@@ -20,15 +20,15 @@ Key = tuple[str, str]
 """(trust, letter)."""
 
 Named = tuple[str, Message]
-"""A letter and its id."""
+"""A dead letter's id and message."""
 
 
 async def keep(
     connection: AsyncConnection, letters: Sequence[Message], moment: datetime, schemas: Schemas = _UNCHECKED
 ) -> list[Key]:
-    """Store dead letters; those that failed again after a replay open again. Return these.
+    """Store dead letters, and reopen those that failed again after a replay; return the reopened ones.
 
-    A letter that is there twice is stored twice, one after the other.
+    A dead letter that occurs twice in the batch is processed twice, in turn.
     """
     keys = {vpd: await staff_key(connection, vpd) for vpd in sorted({letter.vpd for letter in letters})}
     again: list[Key] = []
@@ -38,7 +38,7 @@ async def keep(
 
 
 def _rounds(letters: Sequence[Named]) -> Iterator[list[Named]]:
-    """Yield the letters in the order of their ids, as everywhere, in parts that have no letter twice."""
+    """Yield the dead letters in id order, as everywhere, in batches without duplicates."""
     waiting = sorted(letters, key=lambda one: (one[1].vpd, one[0]))
     while waiting:
         first = {(letter.vpd, name): letter for name, letter in reversed(waiting)}
@@ -74,7 +74,7 @@ async def _keep(
 
 
 async def _of_others(connection: AsyncConnection, named: Sequence[Named], kept: Collection[Key]) -> list[Named]:
-    """Return events that were not kept because another service's letter about the same has their id; by another id."""
+    """Return, under new ids, the events whose id was taken by another queue's dead letter of the same event."""
     events = [(name, one) for name, one in named if not one.line and (one.vpd, name) not in kept]
     if not events:
         return []
@@ -126,7 +126,7 @@ _KEEP: Final = text(
     "AND held.replay <= excluded.replay AND (held.line > 0 OR held.queue = excluded.queue) "
     "RETURNING vpd, id, (xmax <> 0) AS again"
 )
-"""What is parked is not settled: it may still fail when it is taken up."""
+"""A parked line is not final: it can still fail when it is resumed."""
 
 _FAILED: Final = text(
     "UPDATE console.operation_letters o SET state = 'failed', code = t.code, at = :at FROM unnest("

@@ -1,4 +1,4 @@
-"""Which dead letters are meant: filters, pages by keyset, and selections for actions."""
+"""Searches dead letters: filters, keyset pagination and selections for actions."""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -20,10 +20,10 @@ LONGEST_PAGE: Final = 1_000
 
 
 class Search(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
-    """Filters; what is empty filters nothing. A letter must pass all of them.
+    """Filters that a dead letter must all match. Empty ones match everything.
 
-    ``staff`` is a staff number (person ID, employee, applicant or assignment number); ``hashed`` turns it into
-    ``staff_hash``, and nothing else of it is kept. ``since`` and ``until`` are about when it failed first.
+    ``staff`` is a staff number (person ID, employee, applicant or assignment number); ``hash_search`` replaces it with
+    ``staff_hash``, so the number is never stored. ``since`` and ``until`` apply to the first failure.
     """
 
     state: LetterState | None = "open"
@@ -44,24 +44,24 @@ class Search(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
 
     @property
     def narrow(self) -> bool:
-        """Whether it names what only some letters have, and what has an index of its own."""
+        """Whether it has a selective filter with its own index."""
         return bool(self.file or self.staff or self.staff_hash or self.assignee or self.ticket)
 
     @property
     def by_age(self) -> bool:
-        """Whether the oldest come first, not the first file and line: where moments are given, and nothing narrow."""
+        """Whether results are sorted by age instead of file and line: with a time filter and no selective one."""
         return bool(self.since or self.until) and not self.narrow
 
 
 class Selection(msgspec.Struct, frozen=True, kw_only=True):
-    """Letters named one by one, or all that match a search."""
+    """Dead letters selected by id, or all that match a search."""
 
     ids: tuple[str, ...] = ()
     search: Search | None = None
 
 
 async def hashed(connection: AsyncConnection, vpd: str, search: Search) -> Search:
-    """Return the search without the staff number itself."""
+    """Return the search with the staff number replaced by its hash."""
     if not search.staff:
         return search
     key = await store.known_staff_key(connection, vpd)
@@ -71,7 +71,7 @@ async def hashed(connection: AsyncConnection, vpd: str, search: Search) -> Searc
 async def page(
     connection: AsyncConnection, vpd: str, search: Search, now: datetime, *, after: str = "", limit: int = PAGE
 ) -> Sequence[store.AnyRow]:
-    """Return the next letters that match, after the one with the id ``after``. Raises DeadLetterError if it is none."""
+    """Return the next page after the id ``after``. Raises DeadLetterError if that id does not exist."""
     last = await store.find(connection, vpd, after) if after else None
     if after and last is None:
         raise DeadLetterError(f"trust {vpd} has no dead letter {after}")
@@ -88,10 +88,10 @@ async def first(
     limit: int,
     *more: ColumnElement[bool],
 ) -> Sequence[store.AnyRow]:
-    """Return the first letters after ``last`` that match and of which ``more`` is true. ``search`` is hashed.
+    """Return the first matches after ``last`` that also meet ``conditions``. ``search`` must be hashed.
 
-    However many letters there are, few are looked at: those of one state, and those of one state and cause, lie in
-    order in an index. Of each such lot as many are taken as are wanted, and of all these the first.
+    Few rows are read however many exist. Each partition (a state, or a state and cause) is ordered in an index, so up
+    to ``limit`` rows are taken from each and then merged.
     """
     place = order(search)
     further = list(more)
@@ -104,7 +104,7 @@ async def first(
         if not lots:
             return []
         found = query(vpd, _rest(search, lots), now).where(*further)
-        if search.narrow:  # its own index has letters of one state in order, whatever their cause, which stands beside
+        if search.narrow:  # its own index is ordered per state and includes the cause
             causes = sorted({cause for _, cause in lots})
             found = found.where(LETTERS.c.cause.in_(causes)) if all(causes) else found
             lots = [(state, "") for state in sorted({state for state, _ in lots})]
@@ -114,7 +114,7 @@ async def first(
 
 
 async def _lots(connection: AsyncConnection, vpd: str, search: Search) -> list[tuple[str, str]]:
-    """Return the states, each with a cause where kinds are asked for, that letters which match may have."""
+    """Return the partitions that can contain matches: states, each with a cause if the search filters by kind."""
     states = [search.state] if search.state else list(STATES)
     kinds = {"code": search.code, "queue": search.queue, "type": search.type, "cause": search.cause}
     if not any(kinds.values()):
@@ -124,7 +124,7 @@ async def _lots(connection: AsyncConnection, vpd: str, search: Search) -> list[t
 
 
 def _rest(search: Search, lots: Sequence[tuple[str, str]]) -> Search:
-    """Return what is left to look for within lots: a cause says code, queue and type."""
+    """Return the filters that still apply within the partitions. A cause implies code, queue and type."""
     if not all(cause for _, cause in lots):
         return msgspec.structs.replace(search, state=None)
     return msgspec.structs.replace(search, state=None, code="", queue="", type="", cause="")
@@ -133,7 +133,7 @@ def _rest(search: Search, lots: Sequence[tuple[str, str]]) -> Search:
 def _of_lots(
     vpd: str, matching: Select[Any], lots: Sequence[tuple[str, str]], place: Sequence[Column[Any]], limit: int
 ) -> Select[Any]:
-    """Return the letters that match, as many of each lot as are wanted."""
+    """Return the matches, reading up to ``limit`` from each partition."""
     states, causes = (cast(literal(list(said), ARRAY(Text)), ARRAY(Text)) for said in zip(*lots, strict=True))
     lot = func.unnest(states, causes).table_valued("state", "cause", name="lot").render_derived()
     inner = matching.with_only_columns(*place).where(LETTERS.c.state == lot.c.state)
@@ -155,7 +155,7 @@ def order(search: Search) -> tuple[Column[Any], ...]:
 
 
 def query(vpd: str, search: Search, now: datetime) -> Select[Any]:
-    """Return the letters that match, in no order. ``search`` is hashed; ``now`` decides which are held."""
+    """Return the unordered query for a hashed search. ``now`` decides which dead letters are on hold."""
     columns = LETTERS.c
     found = select(LETTERS).where(columns.vpd == vpd)
     for name in ("state", "code", "queue", "type", "cause", "file", "line", "assignee", "ticket"):
@@ -163,7 +163,7 @@ def query(vpd: str, search: Search, now: datetime) -> Select[Any]:
             found = found.where(columns[name] == wanted)
     for name in ("assignee", "ticket"):
         if getattr(search, name):
-            found = found.where(columns[name] != "")  # says to the planner that the small index will do
+            found = found.where(columns[name] != "")  # lets the planner use the partial index
     if search.staff_hash:
         about = select(STAFF.c.letter).where(STAFF.c.vpd == vpd, STAFF.c.hash == search.staff_hash)
         found = found.where(columns.id.in_(about))
@@ -188,4 +188,4 @@ _LOTS: Final = text(
     "SELECT state, cause FROM lots WHERE CAST(:cause AS text) IN ('', cause) AND (cause = '' OR ("
     "CAST(:code AS text) IN ('', code) AND CAST(:queue AS text) IN ('', queue) AND CAST(:type AS text) IN ('', type)))"
 )
-"""Goes from cause to cause by the index. What an earlier release stored has no cause until it is described."""
+"""Skips from cause to cause through the index. Rows of an earlier release have no cause until backfilled."""

@@ -1,4 +1,4 @@
-"""Dead letters as they are shown: nothing personal in lists, values masked unless revealed."""
+"""Formats dead letters for display: no personal data in lists, and values masked unless revealed."""
 
 from collections.abc import Sequence
 from typing import Any, Final
@@ -13,7 +13,7 @@ MASK: Final = "***"
 
 
 def summary(row: store.AnyRow) -> dict[str, Any]:
-    """Return a letter as lists show it: nothing personal."""
+    """Return a dead letter for a list, without personal data."""
     return {
         "vpd": row.vpd,
         "id": row.id,
@@ -43,9 +43,9 @@ def summary(row: store.AnyRow) -> dict[str, Any]:
 
 
 def detail(row: store.AnyRow, *, reveal: bool, schemas: Schemas | None = None) -> dict[str, Any]:
-    """Return a letter with its record: the names of its columns, and their values only when asked for.
+    """Return a dead letter with its record's column names, and the values only with ``reveal``.
 
-    ``faults`` says what is wrong with the record's form as it would be sent now.
+    ``faults`` has the validation errors of the record as it would be replayed now.
     """
     message = store.message_of(row)
     fields = fields_of(message)
@@ -58,7 +58,7 @@ def detail(row: store.AnyRow, *, reveal: bool, schemas: Schemas | None = None) -
 
 
 def history(row: store.AnyRow, edits: Sequence[store.AnyRow], *, reveal: bool) -> list[dict[str, Any]]:
-    """Return each edit with its difference from what was before, the first one's from the original."""
+    """Return each edit with its changes from the previous version."""
     before, told = store.original_of(row), []
     for edit in edits:
         after = msgspec.structs.replace(before, body=edit.body)
@@ -76,7 +76,7 @@ def history(row: store.AnyRow, edits: Sequence[store.AnyRow], *, reveal: bool) -
 
 
 def fields_of(message: Message) -> dict[str, str]:
-    """Return the columns of a record; nothing for what is no record."""
+    """Return a record's columns; empty if the message is not a record."""
     try:
         return msgspec.json.decode(message.body, type=dict[str, str])
     except msgspec.DecodeError:

@@ -1,1 +1,1 @@
-"""What needs somebody, at all trusts: now, and in the last nights."""
+"""Issues that need attention across all trusts, now and in recent nights."""

@@ -1,4 +1,4 @@
-"""What needs somebody, as all services say it: one list for pages and notices."""
+"""Collects the issues of all services into one list, for pages and notifications."""
 
 import asyncio
 from collections.abc import Mapping, Sequence
@@ -47,20 +47,20 @@ PAGES: Final[Mapping[What, str]] = {
     What.NOTHING_MAPPED: "mappings",
     What.MAPPING_DRAFT: "mappings",
 }
-"""The page of the trust where a matter is seen to; others are told of on the first one."""
+"""The trust's page for each kind of issue. Other kinds are shown on its first page."""
 
 _CAUSE: Final = (MATTERS.c.vpd, MATTERS.c.what, MATTERS.c.code)
 _SINCE: Final = select(*_CAUSE, func.min(MATTERS.c.found_at).label("since")).group_by(*_CAUSE)
-"""Since when the bridge has known of what stood when it last looked."""
+"""When each issue that was present at the last check was first seen."""
 
 
 @dataclass(frozen=True, slots=True)
 class Needs:
-    """What needs somebody now."""
+    """The issues that need attention now."""
 
     matters: Sequence[Matter] = ()
     unread: Sequence[str] = ()
-    """Services that did not answer, so that nobody can say whether all is well."""
+    """Services that did not respond, so their issues are unknown."""
     acknowledged: Sequence[Acknowledgement] = ()
     """These cover further issues, which are not among ``matters``."""
 
@@ -69,12 +69,12 @@ class Needs:
         return [item for item in self.acknowledged if item.vpd == vpd]
 
     def of(self, vpd: str) -> list[Matter]:
-        """Return what needs somebody in one trust, the worst first."""
+        """Return one trust's issues, the most urgent first."""
         return sorted((one for one in self.matters if one.vpd == vpd), key=rank)
 
 
 def rank(one: Matter) -> tuple[int, int]:
-    """Return where a matter stands in a list: what cannot wait for the morning comes first."""
+    """Return an issue's sort key, which puts urgent kinds first."""
     kinds = list(What)
     return (URGENT.index(one.what) if one.what in URGENT else len(URGENT), kinds.index(one.what))
 
@@ -86,7 +86,7 @@ async def ask(
     trusts: Sequence[TrustConfig],
     now: datetime,
 ) -> Needs:
-    """Ask every service, this one by ``own``, about these trusts."""
+    """Collect these trusts' issues from every service, and the console's own from ``own``."""
     vpd = trusts[0].vpd if len(trusts) == 1 else ""
     said = await ask_services(client, vpd) if trusts else {}
     served = {trust.vpd for trust in trusts}
@@ -102,7 +102,7 @@ async def ask(
 
 
 async def ask_services(client: ServiceClient, vpd: str = "") -> dict[str, list[Matter] | None]:
-    """Return what the other services say of one trust, or of all; None for one that does not answer."""
+    """Return each service's issues for one trust or all; None for a service that does not respond."""
     found = await asyncio.gather(*(_ask(client, service, vpd) for service in SERVICES))
     return dict(zip(SERVICES, found, strict=True))
 

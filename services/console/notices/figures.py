@@ -1,4 +1,4 @@
-"""ServiceClient the night's figures for summaries from the services that hold them."""
+"""Reads the night's statistics for summaries from the services that store them."""
 
 import asyncio
 from collections.abc import Collection, Iterable

@@ -40,7 +40,7 @@ class Notice:
     kind: Kind
     matters: Sequence[Matter]
     unread: Sequence[str] = ()
-    """Services that did not respond, so that nobody can say whether all is well."""
+    """Services that did not respond, so their issues are unknown."""
     day: date | None = None
     """The day whose summary it is."""
 
@@ -64,7 +64,7 @@ def due(
     *,
     one_shot: bool = False,
 ) -> Due:
-    """Return what a channel is due now. ``told``: the causes it has had an alert of.
+    """Return the notifications that a channel is due now. ``alerted``: the causes it has had an alert for.
 
     A ``one_shot`` run cannot wait: it alerts without delay, and before the summary's time it sends yesterday's summary
     if that was missed. Otherwise a run scheduled for six o'clock would never send one.

@@ -19,7 +19,7 @@ from sqlalchemy.dialects.postgresql import ARRAY, JSONB
 
 
 def matters(metadata: MetaData) -> Table:
-    """What needs somebody, as the services said last."""
+    """The issues that each service last reported."""
     return Table(
         "matters",
         metadata,
@@ -33,7 +33,7 @@ def matters(metadata: MetaData) -> Table:
 
 
 def nights(metadata: MetaData) -> Table:
-    """What needed somebody in each night."""
+    """The issues of each night."""
     return Table(
         "nights",
         metadata,
@@ -46,7 +46,7 @@ def nights(metadata: MetaData) -> Table:
 
 
 def told(metadata: MetaData) -> Table:
-    """Which alerts a place has had of what still stands."""
+    """The alerts that each channel has had for issues that are still open."""
     return Table(
         "told",
         metadata,
@@ -59,7 +59,7 @@ def told(metadata: MetaData) -> Table:
 
 
 def notices(metadata: MetaData) -> Table:
-    """What is told, and whether it has left."""
+    """The notifications and their delivery state."""
     return Table(
         "notices",
         metadata,

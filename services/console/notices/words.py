@@ -1,4 +1,4 @@
-"""The text of notifications. Never a name or a number of a person: whoever may see those follows the link."""
+"""The text of notifications. It never includes a person's name or number; the link leads to those."""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import astuple, dataclass
@@ -67,7 +67,7 @@ class MessageWriter:
         )
 
     def write(self, notice: Notice, day: date, figures: Mapping[str, NightFigures]) -> Text:
-        """Return an alert, its resolution or a summary. Only a summary uses ``day`` and ``figures``."""
+        """Return an alert, its resolution or a summary. Only a summary uses ``day`` and ``stats``."""
         if notice.kind == "summary":
             return self._write_summary(notice, day, figures)
         if notice.kind == "over":

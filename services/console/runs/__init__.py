@@ -1,1 +1,1 @@
-"""Plans for many dead letters, and their runs."""
+"""Plans and runs bulk replays and discards of dead letters."""

@@ -1,4 +1,4 @@
-"""Which letters a plan is about, and what is to be expected of each."""
+"""Collects the dead letters of a plan, and predicts the result of each."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -19,15 +19,15 @@ from shared.clock import Clock
 from shared.db.conditions import one_of
 
 STRETCH: Final = 1_000
-"""Letters that are collected, discarded or opened again in one transaction."""
+"""Dead letters that are collected, discarded or reopened in one transaction."""
 
 NO_SEARCH: Final[dict[str, Any]] = {"none": True}
-"""What stands in the place of a search where letters were named one by one."""
+"""Stored instead of a search when dead letters were selected by id."""
 
 
 @dataclass(frozen=True, slots=True)
 class Stretch:
-    """How far collecting has come: letters so far, what they are to do, ids looked at, the letter collected last."""
+    """The progress of collecting: the total, counts by forecast, ids examined and the last id collected."""
 
     total: int
     expected: dict[str, int]
@@ -37,14 +37,14 @@ class Stretch:
 
 
 class Collector:
-    """Adds letters to plans, stretch by stretch. The caller holds the operation's lock."""
+    """Adds dead letters to plans in chunks. The caller holds the operation's lock."""
 
     def __init__(self, clock: Clock, schemas: Schemas) -> None:
         self._clock = clock
         self._schemas = schemas
 
     async def add_some(self, connection: AsyncConnection, row: store.AnyRow) -> Stretch:
-        """Add the next letters to a plan, each with what is to be expected of it."""
+        """Add the next chunk of dead letters to a plan, each with its forecast."""
         search = None if row.selection == NO_SEARCH else msgspec.convert(row.selection, Search)
         letters = await (self._named(connection, row) if search is None else self._found(connection, row, search))
         counted = Counter(row.expected)
@@ -64,7 +64,7 @@ class Collector:
         return rows
 
     async def _found(self, connection: AsyncConnection, row: store.AnyRow, search: Search) -> Sequence[store.AnyRow]:
-        """Return the next letters that match; those that came after the plan was asked for are not in it."""
+        """Return the next matches, excluding dead letters that arrived after the plan was created."""
         more = [LETTERS.c.first_at <= row.created_at]
         if row.ids:
             more.append(one_of(LETTERS.c.id, row.ids))
@@ -115,7 +115,7 @@ async def _add(
 
 
 async def _fates(connection: AsyncConnection, vpd: str, letters: Sequence[store.AnyRow]) -> dict[tuple[str, int], Fate]:
-    """Return what owners have announced of these letters' lines, as far as it was heard here."""
+    """Return the outcomes received so far for these dead letters' lines."""
     keys = sorted({(one.file, block_of(one.line)) for one in letters if one.line})
     query_ = select(LINE_FATES).where(LINE_FATES.c.vpd == vpd, tuple_(LINE_FATES.c.file, LINE_FATES.c.block).in_(keys))
     rows = (await connection.execute(query_)).all() if keys else []
@@ -128,7 +128,7 @@ async def _fates(connection: AsyncConnection, vpd: str, letters: Sequence[store.
 
 
 async def _newest_applied(connection: AsyncConnection, vpd: str, subjects: Sequence[str]) -> dict[str, tuple[int, int]]:
-    """Return, of records that failed and were applied after all, the newest version."""
+    """Return the newest version of each record that failed and was later applied."""
     if not subjects:
         return {}
     query_ = select(LETTERS.c.subject, LETTERS.c.file_no, LETTERS.c.line).where(

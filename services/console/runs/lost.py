@@ -1,7 +1,7 @@
-"""Sends replayed records again that met no fate although nothing is on its way any more.
+"""Resends replayed records that have no outcome although all queues are empty.
 
-Somebody may have emptied a queue by hand, or the broker may have come back without it. A record keeps its version, so
-it does no harm if it is sent twice. Of a letter that no line caused, nobody hears what became of it.
+A queue may have been purged, or the broker restored without the message. A record keeps its version, so sending it
+twice is harmless. A message without a source line has no outcome, and is not resent.
 """
 
 import time
@@ -23,13 +23,13 @@ from shared.messaging.topology import QUEUES
 JOB: Final = "lost-replays"
 
 PATIENCE: Final = timedelta(minutes=30)
-"""For how long after it was sent a record is left alone."""
+"""How long to wait for a replayed record's outcome."""
 
 EVERY: Final = 60.0
-"""Seconds between two looks."""
+"""The time between two checks."""
 
 MOST: Final = 2_000
-"""Letters that are sent at once."""
+"""Maximum dead letters resent at once for a trust."""
 
 WHY: Final = "nothing was heard of it, and no queue holds it"
 
@@ -37,7 +37,7 @@ log = structlog.get_logger(__name__)
 
 
 class Lost:
-    """Looks for such letters now and then."""
+    """Periodically finds lost replays and resends them."""
 
     def __init__(self, work: Work, broker: Broker, vpds: Sequence[str]) -> None:
         self._work = work
@@ -51,7 +51,7 @@ class Lost:
             return 0
         self._looked = time.monotonic()
         found = await self._find()
-        if not found or any([await self._broker.depth(queue.name) for queue in QUEUES]):  # consumers are slow or away
+        if not found or any([await self._broker.depth(queue.name) for queue in QUEUES]):  # consumers are slow or down
             return 0
         return sum([await self._send(vpd, letters) for vpd, letters in found.items()])
 

@@ -1,4 +1,4 @@
-"""Operations upon many letters as they are stored and shown."""
+"""Queries on bulk operations, and their JSON form."""
 
 from collections.abc import Sequence
 from typing import Any, Final
@@ -13,11 +13,11 @@ from shared.db.conditions import one_of
 from shared.db.unit import Unit
 
 COUNTED: Final = 20_000
-"""Letters in one state up to which they are counted, unless those in another are as many."""
+"""The count of a state stops here, unless another state reaches the limit too."""
 
 
 async def listed(connection: AsyncConnection, vpd: str, *, before: int = 0, limit: int = 50) -> list[dict[str, Any]]:
-    """Return a trust's plans and runs, the newest first; with ``before`` those that were made before that one."""
+    """Return a trust's plans and runs, newest first; with ``before``, only those older than that one."""
     query_ = select(OPERATIONS).where(OPERATIONS.c.vpd == vpd).order_by(OPERATIONS.c.id.desc()).limit(limit)
     if before:
         query_ = query_.where(OPERATIONS.c.id < before)
@@ -25,7 +25,7 @@ async def listed(connection: AsyncConnection, vpd: str, *, before: int = 0, limi
 
 
 async def shown(connection: AsyncConnection, vpd: str, number: int) -> dict[str, Any]:
-    """Return a plan or run with what is expected and what has become of its letters. Raises DeadLetterError."""
+    """Return a plan or run with its expected and actual results. Raises DeadLetterError."""
     found = select(OPERATIONS).where(OPERATIONS.c.vpd == vpd, OPERATIONS.c.id == number)
     row = (await connection.execute(found)).first()
     if row is None:
@@ -36,7 +36,7 @@ async def shown(connection: AsyncConnection, vpd: str, number: int) -> dict[str,
 async def items(
     connection: AsyncConnection, vpd: str, number: int, *, state: str = "", after: int = 0, limit: int = 100
 ) -> list[dict[str, Any]]:
-    """Return the letters of a plan in their order, those after a place: what each would do, and what it did."""
+    """Return a plan's items in order after a position, each with its expected and actual result."""
     found = select(ITEMS).where(items_of(vpd, number), ITEMS.c.place > after)
     if state:
         found = found.where(ITEMS.c.state == state)
@@ -55,10 +55,10 @@ async def items(
 
 
 async def counts(connection: AsyncConnection, vpd: str, number: int) -> dict[str, int]:
-    """Return how many letters of a plan are in which state.
+    """Count a plan's items by state.
 
-    Two numbers need no counting: letters beyond the place that a run has come to wait, and in one state are those that
-    are in no other. So all but one are counted to their end, and that one is left to be the one that most are in.
+    Two counts can be derived: items beyond the run's position are waiting, and the largest state has those that are in
+    no other. So only the other states are counted in full.
     """
     most = COUNTED
     while True:
@@ -75,7 +75,7 @@ async def counts(connection: AsyncConnection, vpd: str, number: int) -> dict[str
 
 
 def operation_of(row: store.AnyRow) -> Operation:
-    """Return what decides whether an operation may go on."""
+    """Return the domain object of an operation's row."""
     return Operation(row.id, row.kind, row.state, row.who, row.total, row.approver)
 
 
@@ -99,19 +99,19 @@ async def locked(unit: Unit, vpd: str, number: int) -> store.AnyRow:
 
 
 def of(row: store.AnyRow) -> Any:  # noqa: ANN401 - an update
-    """Return the change of one operation."""
+    """Return an UPDATE of one operation."""
     return update(OPERATIONS).where(OPERATIONS.c.vpd == row.vpd, OPERATIONS.c.id == row.id)
 
 
 def items_of(vpd: str, number: int) -> Any:  # noqa: ANN401 - a condition
-    """Return the condition that a letter belongs to an operation."""
+    """Return the condition that an item belongs to an operation."""
     return (ITEMS.c.vpd == vpd) & (ITEMS.c.operation == number)
 
 
 def items_at(vpd: str, number: int, places: Sequence[int]) -> Any:  # noqa: ANN401 - a condition
-    """Return the condition that a letter stands at one of some places of an operation, which are in their order.
+    """Return the condition that an item is at one of these sorted positions of an operation.
 
-    Their range is named as well. Without it the database may read all letters of the operation.
+    The range is included too, because the database might otherwise read all the operation's items.
     """
     return items_of(vpd, number) & ITEMS.c.place.between(places[0], places[-1]) & one_of(ITEMS.c.place, places)
 
@@ -125,4 +125,4 @@ _COUNTS: Final = text(
     "CROSS JOIN LATERAL (SELECT count(*) AS letters FROM (SELECT 1 FROM console.operation_letters WHERE vpd = :vpd "
     "AND operation = :operation AND state = s.state LIMIT :most) AS counted) c WHERE o.vpd = :vpd AND o.id = :operation"
 )
-"""Goes from state to state by the index, and counts no further than is asked for."""
+"""Skips from state to state through the index, and counts only up to the limit."""

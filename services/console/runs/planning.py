@@ -1,7 +1,7 @@
-"""Plans for many letters: made, approved, started, paused, resumed, stopped, undone.
+"""Creates, approves, starts, pauses, resumes, stops and undoes bulk operations.
 
-A plan names exactly the letters it is about, each as it was seen. They are collected in stretches whose place is kept,
-so that what was asked for is not lost when the process ends in the middle.
+A plan lists its exact dead letters, each in the version that was seen. They are collected in chunks with a stored
+cursor, so a restart does not lose the request.
 """
 
 from dataclasses import dataclass
@@ -34,7 +34,7 @@ from shared.db.unit import Unit, Work
 
 @dataclass(frozen=True, slots=True)
 class Pace:
-    """How a run goes; what is None is as the settings say. ``insist``: send what is expected to fail, too."""
+    """A run's limits; None uses the settings. With ``insist``, records expected to fail are sent too."""
 
     canary: int | None = None
     per_second: int | None = None
@@ -43,7 +43,7 @@ class Pace:
 
 
 class Planner:
-    """Makes plans and decides about them, in the name of whoever is given."""
+    """Creates plans and applies operators' decisions on them."""
 
     def __init__(self, work: Work, schemas: Schemas | None = None, limits: Limits | None = None) -> None:
         self._work = work
@@ -61,10 +61,10 @@ class Planner:
         *,
         at_once: bool = True,
     ) -> dict[str, Any]:
-        """Fix which letters a replay or discard is about, and what each would do. Nothing is sent or closed yet.
+        """Select the dead letters of a replay or discard, and predict each result. Nothing is sent or closed yet.
 
-        Without ``at_once`` a large plan comes back while it is being collected; the runner does the rest.
-        Raises DeadLetterError when no letter matches, or a reason is missing.
+        Without ``at_once`` a large plan is returned while it is still collecting, and the runner does the rest. Raises
+        DeadLetterError if nothing matches or the reason is missing.
         """
         if not why.strip():
             raise DeadLetterError("a reason is needed")
@@ -108,7 +108,7 @@ class Planner:
             return row.state == "collecting" and await self._stretch(unit, row)
 
     async def approve(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
-        """Agree to a large plan as the second person. Raises DeadLetterError for whoever proposed it."""
+        """Approve a large plan as the second person. Raises DeadLetterError for its proposer."""
         async with self._work.unit() as unit:
             row = await locked(unit, vpd, number)
             check_approve(operation_of(row), who)
@@ -116,7 +116,7 @@ class Planner:
         return await self.show(vpd, number)
 
     async def start(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
-        """Let a plan run. Raises DeadLetterError while a second person has to approve it."""
+        """Start a plan. Raises DeadLetterError if it still needs approval."""
         async with self._work.unit() as unit:
             row = await locked(unit, vpd, number)
             check_start(operation_of(row))
@@ -124,7 +124,7 @@ class Planner:
         return await self.show(vpd, number)
 
     async def pause(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
-        """Let a run send no more until it is resumed."""
+        """Pause a run until it is resumed."""
         async with self._work.unit() as unit:
             row = await locked(unit, vpd, number)
             check_pause(operation_of(row))
@@ -132,7 +132,7 @@ class Planner:
         return await self.show(vpd, number)
 
     async def resume(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
-        """Let a paused run go on, or one that halted by itself: the failures until now are then forgiven."""
+        """Resume a paused or halted run. After a halt, earlier failures no longer count."""
         async with self._work.unit() as unit:
             row = await locked(unit, vpd, number)
             check_resume(operation_of(row))
@@ -142,7 +142,7 @@ class Planner:
         return await self.show(vpd, number)
 
     async def stop(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
-        """End a plan or run for good; what was sent stays sent."""
+        """End a plan or run permanently. Records already sent are not recalled."""
         async with self._work.unit() as unit:
             row = await locked(unit, vpd, number)
             check_stop(operation_of(row))
@@ -150,13 +150,13 @@ class Planner:
         return await self.show(vpd, number)
 
     async def undo(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
-        """Open again every letter that a discard closed and that is still closed."""
+        """Reopen every dead letter that a discard closed and that is still closed."""
         while await self._reopen_some(vpd, number, who, why):
             pass
         return await self.show(vpd, number)
 
     async def show(self, vpd: str, number: int) -> dict[str, Any]:
-        """Return a plan or run as it stands. Raises DeadLetterError."""
+        """Return the current state of a plan or run. Raises DeadLetterError."""
         async with self._work.reading() as connection:
             return await shown(connection, vpd, number)
 

@@ -1,8 +1,8 @@
-"""Runs plans: a canary first, then a ramp, then the rest, under a rate limit; halts by itself when too much fails.
+"""Runs plans under a rate limit: a canary, a ramp, then the rest. A run halts when too many records fail.
 
-All a run knows stands in its tables. Each step is one transaction that holds the operation, so any replica may take the
-next one and a process may end at any moment. A letter is sent in the transaction that says so, by the outbox, and only
-if it is still as the plan saw it; it keeps its id and version, so its owner applies it once at most.
+All of a run's state is in its tables. Each step is one transaction that locks the operation, so any replica can take
+the next step and a process can stop at any time. A record is sent through the outbox in the transaction that marks it
+as sent, and only if it is unchanged since planning. It keeps its id and version, so its owner applies it at most once.
 """
 
 import asyncio
@@ -25,15 +25,15 @@ from services.console.schema import ITEMS, LETTERS, OPERATIONS
 from shared.db.unit import Unit, Work
 
 STRETCH: Final = 2_000
-"""Letters that are discarded, or sent at most, in one transaction."""
+"""Maximum dead letters discarded or sent in one transaction."""
 
 LONGEST_PAUSE: Final = 1.0
-"""Seconds for which a step waits for its turn under the rate limit; for longer it comes back later."""
+"""A step sleeps up to this long for the rate limit. For a longer delay it returns and is run again."""
 
 TO_SEND: Final = tuple(
     LETTERS.c[one] for one in ("id", "state", "replay", "edits", "hold_until", "queue", "message", "edited")
 )
-"""What is asked of a letter that is to be sent: a run asks it of thousands."""
+"""The columns needed for a replay, which a run reads for thousands of rows."""
 
 PLANNED: Final = (ITEMS.c.place, ITEMS.c.letter, ITEMS.c.replay, ITEMS.c.edits, ITEMS.c.expected)
 
@@ -44,7 +44,7 @@ log = structlog.get_logger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Tally:
-    """Where a run stands: ``waiting`` were sent and their end is not known; ``told`` is the number of the others."""
+    """A run's progress: ``waiting`` records were sent and have no outcome yet; ``finished`` counts the others."""
 
     waiting: int
     failed: int
@@ -52,17 +52,17 @@ class Tally:
 
 
 class Runner:
-    """Does the next step of every plan that is being collected and of every run."""
+    """Runs the next step of every collecting or running operation."""
 
     def __init__(self, work: Work, planner: Planner) -> None:
         self._work = work
         self._planner = planner
         self._limits = planner.limits
         self.at_work = False
-        """Whether there was a plan to collect, or a run, at the last look."""
+        """Whether any operation was collecting or running at the last poll."""
 
     async def run(self) -> int:
-        """Do one step of each; return how many letters were dealt with, zero when nothing can be done now."""
+        """Run one step of each operation; return how many dead letters were handled, or 0 if none can be now."""
         query = select(OPERATIONS.c.vpd, OPERATIONS.c.id).where(OPERATIONS.c.state.in_(("collecting", "running")))
         async with self._work.reading() as connection:
             found = (await connection.execute(query.order_by(OPERATIONS.c.vpd, OPERATIONS.c.id))).all()
@@ -78,7 +78,7 @@ class Runner:
         return done
 
     async def _step(self, vpd: str, number: int) -> tuple[int, float]:
-        """Do one step; return how many letters were dealt with, and the seconds until the rate limit allows more."""
+        """Run one step; return how many dead letters were handled, and the seconds until the rate limit allows more."""
         query = select(OPERATIONS).where(OPERATIONS.c.vpd == vpd, OPERATIONS.c.id == number)
         async with self._work.unit() as unit:
             row = (await unit.connection.execute(query.with_for_update(skip_locked=True))).first()
@@ -88,7 +88,7 @@ class Runner:
                 return await self._discard(unit, row), 0.0
             if row.state == "running":
                 return await self._replay(unit, row)
-        if row.state == "collecting":  # whoever asked for it has gone
+        if row.state == "collecting":  # the request that was collecting it has ended
             await self._planner.collect(vpd, number)
             return 1, 0.0
         return 0, 0.0
@@ -113,7 +113,7 @@ class Runner:
         return room, 0.0
 
     async def _tally(self, unit: Unit, row: store.AnyRow, now: datetime) -> Tally:
-        """Count what was sent. What no line caused, and has not come back, is taken to be well after a while."""
+        """Count the sent records. One without a source line counts as successful if it has not failed after a while."""
         since = now - timedelta(seconds=self._limits.quiet_seconds)
         asked = {"vpd": row.vpd, "operation": row.id, "since": since}
         told = {one.state: one for one in await unit.connection.execute(_TALLY, asked)}
@@ -149,7 +149,7 @@ class Runner:
         return 1
 
     async def _send(self, unit: Unit, row: store.AnyRow, room: int, now: datetime) -> int:
-        """Send those of the next letters that are still as planned, in the order of the plan; return how many."""
+        """Send the next dead letters that are unchanged since planning, in order; return how many."""
         items = await self._next(unit, row, room)
         letters = await store.locked(unit.connection, row.vpd, [item.letter for item in items], TO_SEND)
         went, deeds, kept = [], [], defaultdict(list)
@@ -173,7 +173,7 @@ class Runner:
         return len(went)
 
     async def _discard(self, unit: Unit, row: store.AnyRow) -> int:
-        """Close those of the next letters that are still as planned."""
+        """Discard the next dead letters that are unchanged since planning."""
         items = await self._next(unit, row, STRETCH)
         letters = await store.locked(unit.connection, row.vpd, [item.letter for item in items])
         now = self._work.clock.now()
@@ -199,7 +199,7 @@ class Runner:
         return items
 
     def _kept_back(self, row: store.AnyRow, item: store.AnyRow, letter: store.AnyRow) -> str:
-        """Return why a letter is not sent after all; empty when it is."""
+        """Return the code of the reason to skip a dead letter; empty if it is to be sent."""
         if not _as_planned(item, letter):
             return "CHANGED"
         if letter.hold_until and letter.hold_until > self._work.clock.now():
@@ -223,7 +223,7 @@ class Runner:
 
 
 def _as_planned(item: store.AnyRow, letter: store.AnyRow) -> bool:
-    """Whether nobody has touched a letter since the plan saw it."""
+    """Whether a dead letter is unchanged since it was planned."""
     return bool(letter.state == "open" and (letter.replay, letter.edits) == (item.replay, item.edits))
 
 
@@ -232,5 +232,5 @@ _IN_STATE: Final = (
     "FROM console.operation_letters WHERE vpd = :vpd AND operation = :operation AND state = '{0}'"
 )
 
-# One by one: asked for both at once, a planner that has not seen the new plan's letters yet reads all of them.
+# Separate queries: with both states in one, a planner without statistics on the new plan's items reads all of them.
 _TALLY: Final = text(" UNION ALL ".join(_IN_STATE.format(state) for state in ("sent", "failed")))

@@ -1,1 +1,1 @@
-"""The console's pages: sign-in, rights, and what people see. The API is guarded by the same rights."""
+"""The web console: sign-in, permissions and pages. The API uses the same permissions."""

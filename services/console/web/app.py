@@ -1,4 +1,4 @@
-"""The console's pages as one application, below the API."""
+"""Builds the ASGI application that serves the console's pages, mounted below the API."""
 
 from collections.abc import Callable
 from typing import Final
@@ -45,7 +45,7 @@ log = structlog.get_logger(__name__)
 
 
 async def accessibility(visit: Visit) -> Response:
-    """Say how accessible the console is."""
+    """Show the accessibility statement."""
     return visit.page("frame/accessibility.html")
 
 
@@ -107,7 +107,7 @@ _PAGES: Final[dict[tuple[str, str], Page]] = {
 
 
 def make_pages(site: Site) -> SecurityHeaders:
-    """Return the application. Raises KeyError for a page that no right stands for."""
+    """Return the application. Raises KeyError if a page is missing from the permissions table."""
     routes: list[Route | Mount] = [
         Route(path, endpoint(site, method, path, page), methods=[method]) for (method, path), page in _PAGES.items()
     ]
@@ -118,7 +118,7 @@ def make_pages(site: Site) -> SecurityHeaders:
 
 
 def provider_of(config: BridgeConfig) -> Provider | None:
-    """Return the identity provider of the settings. Raises ConfigurationError when its secret cannot be read."""
+    """Return the configured identity provider. Raises ConfigurationError if its secret cannot be read."""
     console = config.console
     if console.sign_in is None:
         return None

@@ -1,4 +1,4 @@
-"""What may be decided about a file, in words that say what follows from it."""
+"""The decisions an operator can make about a file, with labels that explain their consequences."""
 
 from typing import Final
 
@@ -25,7 +25,7 @@ DONE: Final = {
 
 
 def choices_of(file: Json) -> list[tuple[str, str]]:
-    """Return what may be done with an arrival of a file, each with what follows from it."""
+    """Return the actions available for a received file, each with its label."""
     found = {name: words for name, words in CHOICES.items() if name in file["offers"]}
     if "release" in found:
         found["release"] = RELEASE.get(file["code"], found["release"])

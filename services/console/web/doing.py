@@ -95,23 +95,26 @@ def audit_as(operation: Operation[Fields, Result], action: str, subject: str) ->
 
 
 async def handles(visit: Visit) -> Callable[[str], str]:
-    """Return a way to write people in addresses and audits: the keyed hash that dead letters are found by too."""
+    """Return a function that pseudonymises a person id for URLs and audits.
+
+    It uses the same keyed hash that indexes dead letters.
+    """
     async with visit.site.work.engine.begin() as connection:
         key = await store.staff_key(connection, visit.vpd)
     return lambda person_id: staff_hash(key, visit.vpd, person_id)
 
 
 def why_of(visit: Visit) -> str:
-    """Return the reason that the form gives, which may be empty."""
+    """Return the reason entered in the form, which may be empty."""
     return visit.form.get("why", "").strip()[:LONGEST_WHY]
 
 
 def told(visit: Visit, name: str, longest: int = 255) -> str:
-    """Return what the form says under a name."""
+    """Return a form field, stripped and truncated; empty if it is missing."""
     return visit.form.get(name, "").strip()[:longest]
 
 
 def number_of(text: str, most: int = 999_999) -> int:
-    """Return a whole number as people write it; 0 for anything else."""
+    """Parse a whole number, capped at ``maximum``. Return 0 for any other text."""
     plain = text.isascii() and text.isdecimal() and len(text) <= len(str(most))
     return min(int(text), most) if plain else 0

@@ -1,4 +1,4 @@
-"""Headers that tell browsers what the console's pages do not do."""
+"""Security headers for the console's responses."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -17,9 +17,9 @@ FIXED: Final = {
 
 
 def policy(forms: Sequence[str]) -> str:
-    """Return the content security policy: everything is ours, nothing is inline.
+    """Return the content security policy: same-origin resources only, nothing inline.
 
-    ``forms``: where a form may lead besides here; signing out ends at the identity provider.
+    ``form_origins`` lists other origins a form may submit to; sign-out ends at the identity provider.
     """
     return "; ".join(
         (
@@ -36,7 +36,7 @@ def policy(forms: Sequence[str]) -> str:
 
 
 class SecurityHeaders:
-    """Adds the headers to every answer, errors included."""
+    """Middleware that adds the security headers to every response, including errors."""
 
     def __init__(self, app: ASGIApp, forms: Sequence[str], https: bool) -> None:
         self.app = app
@@ -45,7 +45,7 @@ class SecurityHeaders:
             self._headers["Strict-Transport-Security"] = "max-age=31536000; includeSubDomains"
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer, with the headers."""
+        """Handle a request and add the headers to its response."""
         if scope["type"] != "http":
             await self.app(scope, receive, send)
             return
@@ -55,7 +55,7 @@ class SecurityHeaders:
             if message["type"] == "http.response.start":
                 headers = MutableHeaders(scope=message)
                 headers.update(self._headers)
-                # Pages tell of people; what is in a browser's cache outlives the session.
+                # Pages contain personal data, and a browser's cache outlives the session.
                 headers["Cache-Control"] = "public, max-age=3600" if kept else "no-store"
             await send(message)
 

@@ -1,8 +1,8 @@
-"""How last night went: what the services say, made into a few sentences. No I/O here.
+"""Summarises last night's processing from the services' responses. No I/O.
 
-A part is *act* only where something needs somebody, and what does is said by the one list that notices and metrics are
-made from. It is *wait* while work goes on by itself, and *good* when there is nothing to see to. What cannot be read is
-*act* too: nobody knows that it is good.
+A section is *act* only if an issue needs attention, according to the same list that feeds notifications and metrics. It
+is *wait* while work continues automatically, and *good* if there is nothing to do. A section whose data cannot be read
+is also *act*, because its state is unknown.
 """
 
 import re
@@ -40,12 +40,12 @@ _PARTS: Final[Mapping[str, Sequence[What]]] = {
     "settings": (What.SETTINGS,),
     "notifications": (What.NOTIFICATIONS_FAILING,),
 }
-"""Which part tells of which matters; all others are about accounts and people."""
+"""The issue kinds shown in each section; all others appear under accounts."""
 
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """One thing an operator asks of a night."""
+    """One section of the nightly summary."""
 
     key: str
     title: str
@@ -53,14 +53,14 @@ class Part:
     sentence: str
     facts: Sequence[tuple[str, int | str]] = ()
     page: str = ""
-    """The page of the trust that tells more."""
+    """The trust's page that has the details."""
     running: Sequence["Progress"] = ()
     notes: Sequence[str] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """A file at work."""
+    """The progress of a file that is being processed."""
 
     name: str
     done: int
@@ -69,14 +69,14 @@ class Progress:
 
 @dataclass(frozen=True, slots=True)
 class Said:
-    """What the services said. None: they could not be asked."""
+    """The services' responses for one trust. A field is None if its service was unavailable."""
 
     now: datetime
     matters: Sequence[Matter] = ()
-    """What needs somebody."""
+    """Issues that need attention."""
     acknowledged: Sequence[Acknowledgement] = ()
     unread: Sequence[str] = ()
-    """Services that did not say whether anything does."""
+    """Services whose issues could not be read."""
     files: list[Json] | None = None
     nights: list[Json] | None = None
     refused: list[Json] | None = None
@@ -86,22 +86,22 @@ class Said:
     letters: Mapping[str, int] = field(default_factory=dict)
     """Open dead letters by code."""
     uncounted: frozenset[str] = frozenset()
-    """Codes of which there are more, and nobody has counted how many."""
+    """Codes whose count is only a lower bound."""
     settings: Sequence[str] = ()
-    """What is wrong with the trust's part of the settings."""
+    """Validation errors in the trust's settings."""
 
     def is_acknowledged(self, what: What) -> bool:
         """Whether an issue of this kind is acknowledged."""
         return any(item.what is what for item in self.acknowledged)
 
     def of(self, key: str) -> list[Matter]:
-        """Return the matters that a part tells of, but for those that will be over by themselves."""
+        """Return a section's issues, except those that will resolve by themselves."""
         told = {what: part for part, kinds in _PARTS.items() for what in kinds}
         return [one for one in self.matters if told.get(one.what, "accounts") == key and not one.passes(self.now)]
 
 
 def night(said: Said) -> list[Part]:
-    """Return the parts of a trust's night, in the order an operator looks at them."""
+    """Return the sections of a trust's nightly summary, in display order."""
     today = said.now.astimezone(LONDON).date()
     return [
         _unread("files", "Files from ESR and the LMS", "ingest")
@@ -127,7 +127,7 @@ def night(said: Said) -> list[Part]:
 
 
 def worst(parts: Sequence[Part]) -> State:
-    """Return the state of a whole night."""
+    """Return the most severe state among the sections."""
     return min((part.state for part in parts), key=_RANK.__getitem__, default="good")
 
 
@@ -141,24 +141,24 @@ def day_of(name: str) -> date | None:
 
 
 def came_on(one: Json) -> date:
-    """Return the day on which a file came, in UK time."""
+    """Return the date on which a file was received, in UK time."""
     return datetime.fromisoformat(one["received_at"]).astimezone(LONDON).date()
 
 
 def place_of(one: Json) -> str:
-    """Return where a file stands in the list of files, as ``ingest`` says it: pages begin after or before that."""
+    """Return a file's pagination cursor, in the format ``ingest`` uses."""
     return f"{one['received_at']}~{one['name']}~{one['sha256']}"
 
 
 def of_tonight(files: Sequence[Json], today: date) -> list[Json]:
-    """Return the files of the newest day that has any, today's if there are, and those that are not settled."""
+    """Return the files of the latest date up to today, plus any that are in progress or held."""
     days = [day for one in files if (day := day_of(one["name"])) and day <= today]
     newest = max(days, default=today)
     return [one for one in files if day_of(one["name"]) == newest or one["status"] in RUNNING | {"held"}]
 
 
 def came(files: Sequence[Json], matters: Sequence[Matter], today: date) -> Part:
-    """Tell whether the files came."""
+    """Summarise whether the files arrived."""
     title = "Files from ESR and the LMS"
     if not files:
         return Part("files", title, "act", "No file has ever come for this trust.", page="files")
@@ -177,7 +177,7 @@ def came(files: Sequence[Json], matters: Sequence[Matter], today: date) -> Part:
 
 
 def accounted(files: Sequence[Json], today: date) -> Part:
-    """Tell whether every line has a result."""
+    """Summarise whether every line has a result."""
     title = "Every line accounted for"
     tonight = [one for one in of_tonight(files, today) if one["accounted"]]
     if not tonight:
@@ -197,7 +197,7 @@ def accounted(files: Sequence[Json], today: date) -> Part:
 
 
 def sent(nights: Sequence[Json], refused: Sequence[Json], matters: Sequence[Matter]) -> Part:
-    """What went to ESR, and what ESR said."""
+    """Summarise the completions sent to ESR and their confirmations."""
     title = "Completions sent to ESR"
     notes = [
         f"{one.get('standing', one['number'])} refused: {_words(one)}"
@@ -227,7 +227,7 @@ def sent(nights: Sequence[Json], refused: Sequence[Json], matters: Sequence[Matt
 
 
 def steps(matters: Sequence[Matter], silent: Sequence[str]) -> Part:
-    """Tell whether a step of the night is late, or a service is silent."""
+    """Summarise late scheduled steps and unavailable services."""
     title = "Steps of the night"
     notes = [f"{service} cannot be asked." for service in silent]
     notes += [f"{words.plain(one.code)} was not done in time." for one in matters]
@@ -237,7 +237,7 @@ def steps(matters: Sequence[Matter], silent: Sequence[str]) -> Part:
 
 
 def letters(by_code: Mapping[str, int], uncounted: frozenset[str], matters: Sequence[Matter]) -> Part:
-    """Tell whether there are records that could not succeed."""
+    """Summarise the open dead letters."""
     title = "Records that failed"
     number = sum(by_code.values())
     ordered = sorted(by_code.items(), key=lambda one: -one[1])
@@ -252,7 +252,7 @@ def letters(by_code: Mapping[str, int], uncounted: frozenset[str], matters: Sequ
 
 
 def accounts(said: Said, today: date) -> Part:
-    """Tell whether anything about accounts in the LMS waits for somebody."""
+    """Summarise LMS account issues that need a decision."""
     title = "Accounts in the LMS"
     if said.guards is None or said.matches is None:
         return _unread("accounts", title, "outbound")
@@ -270,13 +270,13 @@ def accounts(said: Said, today: date) -> Part:
 
 
 def settings(faults: Sequence[str], *, acknowledged: bool = False) -> Part:
-    """Tell what is wrong with settings, which keeps the former ones in force."""
+    """Summarise settings errors, which leave the previous settings active."""
     sentence = "What the files say of this trust cannot be used. It goes on with its former settings."
     return Part("settings", "Settings", "wait" if acknowledged else "act", sentence, page="settings", notes=faults)
 
 
 def meanings(matters: Sequence[Matter]) -> str:
-    """Say what is the matter, each kind once."""
+    """Describe the issues, once per kind."""
     return " ".join(f"{words.sentence(what.meaning)}." for what in dict.fromkeys(one.what for one in matters))
 
 

@@ -1,4 +1,4 @@
-"""Tables of the console's web half. What belongs to no trust has an empty one, which no trust's reader sees."""
+"""Tables of the web console. Rows that belong to no trust have an empty VPD, so no trust's reader sees them."""
 
 from sqlalchemy import BigInteger, Column, DateTime, Identity, Index, Integer, MetaData, Table, Text
 from sqlalchemy.dialects.postgresql import JSONB
@@ -9,7 +9,7 @@ from shared.service.request_context import get_display_name, get_request
 
 
 def sessions(metadata: MetaData) -> Table:
-    """Who is signed in. The cookie's value is stored hashed: reading the table lets nobody in."""
+    """Active sessions. The cookie value is stored hashed, so reading the table does not allow signing in."""
     return Table(
         "sessions",
         metadata,
@@ -26,7 +26,7 @@ def sessions(metadata: MetaData) -> Table:
 
 
 def sign_ins(metadata: MetaData) -> Table:
-    """Sign-ins that have begun and not come back from the identity provider."""
+    """Sign-ins that have started and not yet returned from the identity provider."""
     return Table(
         "sign_ins",
         metadata,
@@ -42,7 +42,7 @@ def sign_ins(metadata: MetaData) -> Table:
 
 
 def attempts(metadata: MetaData) -> Table:
-    """Attempts to sign in, counted in windows."""
+    """Sign-in attempts, counted per time window."""
     return Table(
         "attempts",
         metadata,
@@ -55,7 +55,7 @@ def attempts(metadata: MetaData) -> Table:
 
 
 def deeds(metadata: MetaData) -> Table:
-    """Who signed in, and who looked at which personal value, and why. Rows are added only; the database sees to it."""
+    """The audit log, including sign-ins and reveals of personal data. The database enforces append-only."""
     return Table(
         "deeds",
         metadata,

@@ -11,7 +11,7 @@ Form = Literal["csv", "xlsx"]
 
 
 def attached(name: str) -> dict[str, str]:
-    """Return the headers of a file to be kept. ``name`` is ours: letters, digits, dots and hyphens."""
+    """Return the headers for a download. ``name`` must be trusted: letters, digits, dots and hyphens."""
     return {"Content-Disposition": f'attachment; filename="{name}"'}
 
 
@@ -21,7 +21,7 @@ def sheet(name: str, rows: Iterable[Sequence[Any]]) -> Response:
 
 
 def table_file(name: str, form: Form, *tables: Sheet) -> Response:
-    """Return tables as a workbook, or the first of them as CSV. ``name`` is without its ending."""
+    """Return the tables as a workbook, or the first one as CSV. ``name`` has no extension."""
     headers = attached(f"{name}.{form}")
     if form == "xlsx":
         return Response(write_xlsx(tables), media_type=XLSX_MEDIA_TYPE, headers=headers)

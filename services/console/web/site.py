@@ -1,4 +1,4 @@
-"""What every page is made with: who visits, whether they may, the form they sent, and the frame around the answer."""
+"""Shared page infrastructure: the request context, authorisation, form parsing and rendering."""
 
 import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -34,7 +34,7 @@ HERE: Final = Path(__file__).parent
 
 
 class PageError(Exception):
-    """What was asked for is answered with a page that says why not."""
+    """Raised to respond with an error page."""
 
     def __init__(self, status: int, sentence: str) -> None:
         super().__init__(sentence)
@@ -44,7 +44,7 @@ class PageError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Site:
-    """What all pages share."""
+    """The dependencies shared by all pages."""
 
     config: BridgeConfig
     work: Work
@@ -54,13 +54,13 @@ class Site:
     sessions: Sessions
     provider: Provider | None = None
     demo: DemoAccounts | None = None
-    """Local accounts: of a demonstration only."""
+    """Local accounts, used only in the demo."""
     faults: Faults = dict
-    """What is wrong with settings, by trust; ``files``: with what belongs to no trust."""
+    """Settings errors by trust; the key ``files`` holds those that belong to no trust."""
     templates: Environment = field(init=False)
 
     def __post_init__(self) -> None:
-        """Load the templates; a name that a template does not know is an error, never an empty place."""
+        """Load the templates. An undefined name in a template raises an error instead of rendering empty."""
         loader = FileSystemLoader(HERE / "templates")
         made = Environment(loader=loader, autoescape=True, undefined=StrictUndefined, trim_blocks=True)
         made.lstrip_blocks = True
@@ -69,21 +69,21 @@ class Site:
         object.__setattr__(self, "templates", made)
 
     async def needs(self, trusts: Sequence[TrustConfig]) -> Needs:
-        """Ask every service what of these trusts needs somebody now."""
+        """Query every service for the issues that currently need attention at these trusts."""
         async with self.work.reading() as connection:
             return await ask(self.client, matters_with(self.faults), connection, trusts, self.clock.now())
 
     @property
     def secure(self) -> bool:
-        """Whether cookies are for https alone. A demonstration is on this machine, where some browsers want http."""
+        """Whether cookies are HTTPS-only. The demo runs on localhost, where some browsers need plain HTTP."""
         return self.demo is None
 
     def cookie(self, name: str) -> str:
-        """Return a cookie's whole name; the prefix makes browsers refuse one that another host has set."""
+        """Return a cookie's full name. The prefix makes browsers reject a cookie set by another host."""
         return f"{'__Host-' if self.secure else ''}esrbridge-{name}"
 
     def keep(self, answer: Response, name: str, value: str, seconds: int | None = None) -> None:
-        """Set a cookie that no script sees and no other site sends."""
+        """Set an HttpOnly, SameSite cookie."""
         answer.set_cookie(
             self.cookie(name), value, max_age=seconds, path="/", secure=self.secure, httponly=True, samesite="lax"
         )
@@ -95,7 +95,7 @@ class Site:
 
 @dataclass(slots=True)
 class Visit:
-    """One request, and who makes it."""
+    """One request, with its session and form data."""
 
     site: Site
     request: Request
@@ -104,23 +104,23 @@ class Visit:
     files: Mapping[str, uploads.Upload] = field(default_factory=dict)
     """The uploaded files, by field name."""
     fresh: str = ""
-    """Value for the cookie that guards the sign-in's form, when it has none yet."""
+    """A new value for the sign-in form's CSRF cookie, if the browser has none yet."""
 
     @property
     def caller(self) -> Caller:
-        """Who is signed in. Pages that are open to anybody must not ask."""
+        """The signed-in user. Public pages must not use this."""
         if self.session is None:
             raise PageError(401, "You need to sign in.")
         return self.session.caller
 
     @property
     def vpd(self) -> str:
-        """The trust that the address names."""
+        """The VPD in the URL."""
         return str(self.request.path_params.get("vpd", ""))
 
     @property
     def trust(self) -> TrustConfig:
-        """The trust that the address names, as configured."""
+        """The configuration of the trust in the URL."""
         found = self.site.config.trust(self.vpd)
         if found is None:
             raise PageError(404, "There is no such trust here.")
@@ -128,27 +128,27 @@ class Visit:
 
     @property
     def settings_faults(self) -> Sequence[str]:
-        """What is wrong with what the files say of this trust, or of none."""
+        """Settings errors for this trust, plus those that belong to no trust."""
         faults = self.site.faults()
         return tuple(dict.fromkeys((*faults.get(self.vpd, ()), *faults.get("files", ()))))
 
     def may(self, right: Right) -> bool:
-        """Whether the visitor may do this at the trust the address names."""
+        """Whether the user has this right at the trust in the URL."""
         return self.session is not None and self.caller.may(self.vpd, right)
 
     def path(self, *parts: str, **params: str) -> str:
-        """Return the address of a page of this trust."""
+        """Return the URL of one of this trust's pages."""
         said = {name: value for name, value in params.items() if value}
         url = "/".join(("/trusts", self.vpd, *(quote(part, safe="") for part in parts)))
         return f"{url}?{urlencode(said)}" if said else url
 
     def asked(self, name: str) -> str:
-        """Return what the address's query says of a name, without what no database can hold."""
+        """Return a query parameter, truncated and without NUL characters, which the database cannot store."""
         return self.request.query_params.get(name, "").replace("\0", "").strip()[:300]
 
     @property
     def csrf(self) -> str:
-        """The token that this visitor's forms carry."""
+        """The CSRF token for this user's forms."""
         if self.session is not None:
             return self.session.csrf
         cookie = self.request.cookies.get(self.site.cookie("form"), "")
@@ -157,7 +157,7 @@ class Visit:
         return hashed(f"form {cookie or self.fresh}")
 
     def page(self, template: str, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for a template
-        """Return a page."""
+        """Render a page."""
         frame = {
             "visit": self,
             "signed_in": self.session.caller if self.session else None,
@@ -180,14 +180,14 @@ Page = Callable[[Visit], Awaitable[Response]]
 
 
 def endpoint(site: Site, method: str, path: str, page: Page) -> Callable[[Request], Awaitable[Response]]:
-    """Return a page as a route: who visits is known, and may, before the page is asked for anything.
+    """Wrap a page as a route that authenticates and authorises the user first.
 
-    Raises KeyError for a page that does not stand in the table of rights.
+    Raises KeyError if the page is missing from the permissions table.
     """
     wanted = PAGES[method, path]
 
     async def answer(request: Request) -> Response:
-        # htmx asks by itself, at intervals: that is no sign of a person.
+        # htmx polls automatically, which does not count as user activity.
         by_hand = "HX-Request" not in request.headers
         session = await site.sessions.find(request.cookies.get(site.cookie("session"), ""), by_hand=by_hand)
         visit = Visit(site, request, session)
@@ -218,7 +218,7 @@ def _check_right(visit: Visit, wanted: Right | Open) -> None:
 
 def _to_sign_in(request: Request) -> Response:
     if request.method != "GET":
-        # Back to the page that the form stood on, where our script puts what was typed into it again.
+        # Return to the form's page, where our script restores what the user typed.
         page = urlsplit(request.headers.get("referer", ""))
         if page.netloc != request.headers.get("host", "") or not page.path.startswith("/trusts/"):
             return RedirectResponse("/sign-in", 303)
@@ -262,7 +262,7 @@ async def _form(request: Request) -> tuple[dict[str, str], dict[str, uploads.Upl
 
 
 def _check_form(visit: Visit) -> None:
-    """Take forms from our own pages only: by where the browser says it comes from, and by the token it carries."""
+    """Reject cross-site forms, using the browser's origin headers and the CSRF token."""
     headers = visit.request.headers
     address = visit.site.config.console.address or ""
     mine = {headers.get("host", ""), urlsplit(address).netloc}
@@ -275,6 +275,6 @@ def _check_form(visit: Visit) -> None:
 
 
 def error_page(visit: Visit, status: int, sentence: str) -> Response:
-    """Return a page that says what went wrong."""
+    """Render an error page."""
     title = {403: "You cannot do this", 404: "Page not found", 429: "Too many attempts", 503: "Sorry, there is a fault"}
     return visit.page("frame/error.html", status, title=title.get(status, HTTPStatus(status).phrase), sentence=sentence)

@@ -1,4 +1,4 @@
-"""Puts the console's web half together."""
+"""Assembles the web console from its dependencies."""
 
 from starlette.types import ASGIApp
 
@@ -18,13 +18,13 @@ from shared.service.component import Context
 
 
 def guard_of(context: Context) -> Guard:
-    """Return the check of the API. Raises ConfigurationError when a machine's token cannot be read."""
+    """Return the API's authorisation check. Raises ConfigurationError if a machine token cannot be read."""
     served = [trust.vpd for trust in context.config.trusts]
     return api_guard(context.api_token, machines(context.config.console, served))
 
 
 def pages_of(context: Context) -> ASGIApp:
-    """Return the pages as a service runs them. Raises ConfigurationError when the provider's secret cannot be read."""
+    """Return the pages application. Raises ConfigurationError if the provider's secret cannot be read."""
     console = context.config.console
     sessions = Sessions(context.work.engine, console.session)
     client = create_peer_client(context)
@@ -46,6 +46,6 @@ def pages_of(context: Context) -> ASGIApp:
 def demo_pages(
     config: BridgeConfig, work: Work, reader: Reader, clock: Clock, client: ServiceClient, accounts: DemoAccounts
 ) -> ASGIApp:
-    """Return the pages of a demonstration, with local accounts."""
+    """Return the pages application for the demo, with local accounts."""
     sessions = Sessions(work.engine, config.console.session)
     return make_pages(Site(config, work, reader, clock, client, sessions, demo=accounts))

@@ -1,4 +1,4 @@
-"""How values are written on pages: numbers, days and moments as the NHS's content guide writes them."""
+"""Template filters that format numbers, dates and times in the style of the NHS content guide."""
 
 import re
 from collections.abc import Callable, Mapping
@@ -15,23 +15,23 @@ from shared.service.credentials import VIA_CONSOLE
 _KINDS: Final[tuple[type[Code], ...]] = (FileCode, RecordCode, LmsCode, MessageCode, ConfirmationCode, CompletionCode)
 _SHORT: Final = frozenset({"esr", "lms", "url", "vpd"})
 _COMMAND: Final = re.compile(r" \(`esrbridge [^`]+`\)")
-"""A command in brackets: pages have a button for the same."""
+"""Matches a command in brackets, which pages omit because they have a button for it."""
 _CODES: Final[dict[str, Code]] = {one.value: one for kind in _KINDS for one in kind}
 
 
 def number(value: int | str) -> str:
-    """Write 12345 as 12,345; what is in words already stays as it is."""
+    """Format 12345 as 12,345. Strings are returned unchanged."""
     return value if isinstance(value, str) else f"{value:,}"
 
 
 def day(value: str | date) -> str:
-    """Write 2026-03-04 as 4 March 2026."""
+    """Format 2026-03-04 as 4 March 2026."""
     one = date.fromisoformat(value) if isinstance(value, str) else value
     return f"{one.day} {one:%B %Y}"
 
 
 def known_day(value: str) -> str:
-    """Write a day as another system gave it: in words where it is one, as it came where it is not."""
+    """Format a date from another system, or return it unchanged if it is not a valid date."""
     try:
         return day(value[:10]) if value else "not said"
     except ValueError:
@@ -39,7 +39,7 @@ def known_day(value: str) -> str:
 
 
 def moment(value: str | datetime | None) -> str:
-    """Write a moment as 4 March 2026, 6:30am, in UK time."""
+    """Format a timestamp as 4 March 2026, 6:30am, in UK time."""
     if value is None:
         return "not yet"
     one = datetime.fromisoformat(value) if isinstance(value, str) else value
@@ -49,7 +49,7 @@ def moment(value: str | datetime | None) -> str:
 
 
 def plain(value: str) -> str:
-    """Write dead_lettered as Dead lettered, and lms as LMS."""
+    """Format dead_lettered as Dead lettered, and lms as LMS."""
     if value in _SHORT:
         return value.upper()
     text = value.replace("_", " ").replace("-", " ")
@@ -57,7 +57,7 @@ def plain(value: str) -> str:
 
 
 def sentence(value: str) -> str:
-    """Write the first letter large."""
+    """Capitalise the first letter."""
     return value[:1].upper() + value[1:]
 
 
@@ -68,41 +68,41 @@ MENU: Final = {
     "matches": "Accounts",
     "person": "One person",
 }
-"""What pages are called in the menu, short enough to stand there; the others are called as in their address."""
+"""Short menu labels. Other pages are labelled from their URL."""
 
 
 def menu(page: str) -> str:
-    """Write the name of a page."""
+    """Return a page's menu label."""
     return MENU.get(page, plain(page))
 
 
 def result(group: str) -> str:
-    """Write dead_lettered as Failed."""
+    """Format dead_lettered as Failed."""
     return sentence(WORDS.get(group, plain(group)))
 
 
 def count(value: int, one: str, many: str = "") -> str:
-    """Write 1 file, 2 files."""
+    """Format a count with its noun: 1 file, 2 files."""
     return f"{number(value)} {one if value == 1 else many or one + 's'}"
 
 
 def meaning(code: str) -> str:
-    """Return what a code means, in a sentence; empty when it is not ours."""
+    """Return a code's meaning, or an empty string for an unknown code."""
     return _CODES[code].meaning if code in _CODES else ""
 
 
 def advice(code: str) -> str:
-    """Return what to do about a code; empty when it is not ours."""
+    """Return the advice for a code, or an empty string for an unknown code."""
     return _CODES[code].advice if code in _CODES else ""
 
 
 def of_completion(code: str) -> dict[str, str]:
-    """Return what a completion's code means and what to do: a code may ask for something else of files we sent."""
+    """Return a completion code's meaning and advice, which can differ for files that we sent."""
     return {name: _COMMAND.sub("", said).replace("`", "") for name, said in answer_words.about(code).items()}
 
 
 def coded(service: str, name: str, value: str) -> str:
-    """Return in words what a code in a service's rows says; empty where the value is no code that is known."""
+    """Explain a code in a service's row, or return an empty string if the value is not a known code."""
     if name.rpartition(".")[2] not in CODED or value not in _CODES:
         return ""
     said = of_completion(value) if service in ("outbound", "confirmations") else {}
@@ -111,7 +111,7 @@ def coded(service: str, name: str, value: str) -> str:
 
 
 CODED: Final = frozenset({"code", "withheld_code", "reason"})
-"""Names under which services keep codes."""
+"""Names of the fields in which services store codes."""
 
 
 def name_actor(entry: Mapping[str, Any]) -> str:

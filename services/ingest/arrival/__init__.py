@@ -1,1 +1,1 @@
-"""Files as they arrive: fetched, found, archived, and missed when they do not come."""
+"""File arrival: fetching, scanning, archiving and detecting missing files."""

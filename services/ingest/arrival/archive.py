@@ -1,4 +1,4 @@
-"""Raw files as they were taken: kept under their checksum, removed at the end of their retention."""
+"""The archive of raw files, stored by checksum and purged when their retention ends."""
 
 import asyncio
 import hashlib
@@ -43,13 +43,13 @@ class Archive:
         return self._folder / vpd
 
     def path(self, vpd: str, sha256: str) -> Path:
-        """Return where a file's bytes are kept."""
+        """Return the path of an archived file."""
         return self._folder / vpd / f"{sha256}.dat"
 
     def keep(self, vpd: str, path: Path) -> tuple[str, os.stat_result] | None:
-        """Copy a file under the checksum of what was read; return both, None when it changed meanwhile.
+        """Archive a file. Return its checksum and stat result, or None if it changed while being copied.
 
-        Raises OSError when the file cannot be read, StorageUnavailableError when it cannot be written down.
+        Raises OSError if the file cannot be read, and StorageUnavailableError if it cannot be written.
         """
         before = path.stat()
         with path.open("rb") as source:
@@ -79,7 +79,7 @@ class Archive:
                 os.fsync(target.fileno())
                 target.close()
         except BaseException:
-            with suppress(OSError):  # closing writes what is left, which a full disk refuses once more
+            with suppress(OSError):  # closing flushes the buffer, which fails again on a full disk
                 target.close()
             temporary.unlink(missing_ok=True)
             raise
@@ -108,7 +108,7 @@ def _writing() -> Iterator[None]:
 class Purge:
     """Removes raw files whose retention has ended, and reports it.
 
-    Names, checksums and accounts stay for ever. A file that waits for anybody is never removed.
+    Names, checksums and totals are retained. A file that is still pending is never removed.
     """
 
     def __init__(self, work: Work, trusts: Sequence[TrustConfig], archive: Archive) -> None:
@@ -139,7 +139,7 @@ async def _outlived(connection: AsyncConnection, vpd: str, before: datetime) -> 
     return (await connection.execute(_OUTLIVED, {"vpd": vpd, "before": before})).all()
 
 
-# The same bytes under another name that is still at work share the one copy.
+# Files with the same bytes share one copy, which is retained while any of them needs it.
 _OUTLIVED: Final = text(
     "SELECT name, sha256, size FROM ingest.files f WHERE vpd = :vpd AND purged_at IS NULL AND received_at < :before "
     "AND status IN ('complete', 'quarantined', 'refused', 'discarded') AND answered AND NOT EXISTS ("

@@ -1,4 +1,4 @@
-"""Whether ESR's files come when they should. No I/O here."""
+"""Checks that ESR's files arrive on schedule. No I/O."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -8,12 +8,12 @@ from typing import Final, Literal
 from shared.config import WEEKDAYS, FileCalendar
 
 LOOK_BACK: Final = 7
-"""Days for which a missing file is still told, after the bridge itself was away."""
+"""How far back a missing file is still reported, for example after the bridge was down."""
 
 
 @dataclass(frozen=True, slots=True)
 class Arrival:
-    """A feed file that came. ``received`` is naive UK local time."""
+    """A received feed file. ``received`` is naive UK local time."""
 
     name: str
     number: int
@@ -23,9 +23,9 @@ class Arrival:
 
 @dataclass(frozen=True, slots=True)
 class Alarm:
-    """Something an operator has to hear of once. ``subject`` tells it from others of its kind.
+    """An alarm that is reported once. ``subject`` distinguishes alarms of the same kind.
 
-    ``name`` and ``number`` are those of the file it is about: the one that came early, else the last that came.
+    ``name`` and ``number`` identify the early file, or else the last file received.
     """
 
     kind: Literal["silent", "late", "early"]
@@ -37,9 +37,9 @@ class Alarm:
 
 
 def look(calendar: FileCalendar, arrivals: Sequence[Arrival], since: datetime, now: datetime) -> list[Alarm]:
-    """Return every alarm that holds at ``now``, new or known. Times are naive UK local times.
+    """Return every alarm that applies at ``now``, new or not. Times are naive UK local times.
 
-    ``since``: when the bridge began to look; no file is missed before that.
+    ``since`` is when monitoring began; no file is expected before then.
     """
     last = max(arrivals, key=lambda one: (one.received, one.number), default=None)
     return [*_early(calendar, arrivals), *_late(calendar, arrivals, since, now), *_silent(calendar, last, since, now)]
@@ -62,7 +62,7 @@ def _late(calendar: FileCalendar, arrivals: Sequence[Arrival], since: datetime, 
         day = now.date() - timedelta(days=back)
         due = datetime.combine(day, time.fromisoformat(calendar.latest))
         expected = WEEKDAYS[day.weekday()] in calendar.days and since <= due <= now
-        # A file of a later day closes the matter: what is missing before it is a gap, which is told as one.
+        # A later day's file ends the alarm: anything missing before it is reported as a gap instead.
         if expected and day not in came and not (newest and newest.day > day):
             alarms.append(Alarm("late", day.isoformat(), *((newest.name, newest.number) if newest else ())))
     return alarms

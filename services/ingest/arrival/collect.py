@@ -1,7 +1,7 @@
-"""Fetches files from other sides into the trusts' folders, where the door finds them like any others.
+"""Fetches remote files into the trusts' folders, where the inbox scanner finds them.
 
-A file is taken once it has stood still, it appears in the folder whole or not at all, and which were taken is
-remembered for ever by name, size and time. Whether a file that comes again is a mistake is for the door to say.
+A file is fetched once it is stable, and appears atomically. Fetched files are recorded permanently by name, size and
+time. The scanner decides whether a repeated file is an error.
 """
 
 import asyncio
@@ -27,16 +27,16 @@ from shared.transport.rounds import Done, Line, Pace, Rounds
 JOB: Final = "collect"
 
 PATTERNS: Final = {"esr": "*.DAT", "lms": "*.csv"}
-"""Names that are collected when the connection says nothing of them."""
+"""File name patterns used when the connection sets none."""
 
 WouldLose = Callable[[str, str, Entry], Awaitable[bool]]
-"""Tells of a trust and a folder whether a file there has to be taken before this one may have its name."""
+"""Whether fetching an entry into a trust's folder would overwrite a file that has not been ingested."""
 
 log = structlog.get_logger(__name__)
 
 
 class Collector:
-    """Visits the other side of every trust that has one."""
+    """Polls the remote folders of every trust that has a connection."""
 
     def __init__(
         self,
@@ -62,11 +62,11 @@ class Collector:
 
     @property
     def waiting(self) -> Mapping[str, str]:
-        """Code of the last failure of each connection that waits, by trust and folder."""
+        """The last error code of each paused connection, by trust and folder."""
         return self._rounds.waiting
 
     async def run(self) -> int:
-        """Visit the connections that are due; return how many files came, at least 1 while a visit goes on."""
+        """Poll the connections that are due. Return the files fetched, or at least 1 while a poll is running."""
         return await self._rounds.run()
 
     async def _visit(self, place: "_Place") -> Done:
@@ -92,9 +92,9 @@ class Collector:
             for entry in entries:
                 try:
                     taken += await act(place, session, entry)
-                except TransportFolderError as error:  # this one is closed to us; the others need not wait for it
+                except TransportFolderError as error:  # this file is inaccessible; continue with the others
                     closed = error
-                except TransportUnavailableError:  # perhaps it is only this one: the others come first the next time
+                except TransportUnavailableError:  # it may affect only this file, so try the others first next time
                     place.failed.add(entry)
                     raise
         if taken:
@@ -105,7 +105,7 @@ class Collector:
         return Done(taken, self._settle_seconds if unsettled else place.connection.every_seconds)
 
     async def _take(self, place: "_Place", session: Session, entry: Entry) -> int:
-        """Fetch a file; return 1, or 0 when it has to be looked at again: it changed, or its name is not free yet."""
+        """Fetch a file. Return 1, or 0 to retry later because it changed or its local name is still in use."""
         if await self._would_lose(place.line.vpd, place.line.folder, entry):
             return 0
         landing = await asyncio.to_thread(Landing, place.local, entry.name, entry.size)
@@ -116,7 +116,7 @@ class Collector:
                 if await session.find(place.folder, entry.name) is None:
                     return 0
                 raise
-            # One that is gone now, and came whole, is kept: nobody could fetch it again.
+            # Keep a complete file that has since disappeared, because it cannot be fetched again.
             if await session.find(place.folder, entry.name) not in (entry, None):
                 log.info("file changed while it was fetched", vpd=place.line.vpd, origin=place.line.folder)
                 return 0
@@ -134,14 +134,14 @@ class Collector:
         return 1
 
     async def _remove(self, place: "_Place", session: Session, entry: Entry) -> int:
-        """Remove a file that is stored here, unless it has become another one."""
+        """Remove a fetched file from the remote folder, unless it has changed since."""
         if await session.find(place.folder, entry.name) == entry:
             await session.remove(place.folder, entry.name)
         return 0
 
 
 class _Place:
-    """One connection, the folder here that it fills, and what it has seen that may still be growing."""
+    """One connection, its local folder, and the remote files that may still be growing."""
 
     def __init__(self, line: Line, connection: Connection, local: Path) -> None:
         self.line = line
@@ -153,10 +153,10 @@ class _Place:
         self.wanted = wanted_by(connection.pattern or PATTERNS[line.folder])
         self._seen: dict[Entry, float] = {}
         self.failed: set[Entry] = set()
-        """Files at which a visit ended. They are tried last."""
+        """Files that interrupted a poll. They are tried last."""
 
     def settled(self, fresh: Set[Entry], now: float, seconds: float) -> list[Entry]:
-        """Return files that were listed the same for a while; the others are remembered until the next listing."""
+        """Return the files unchanged for ``seconds``, and track the others until the next listing."""
         self._seen = {entry: self._seen.get(entry, now) for entry in fresh}
         self.failed &= fresh
         still = (entry for entry, since in self._seen.items() if now - since >= seconds)

@@ -1,4 +1,4 @@
-"""The SQL of collecting: which files were fetched before, and who may fetch now."""
+"""Queries for the collector: the files already fetched, and the lock on each connection."""
 
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
@@ -16,13 +16,13 @@ from shared.transport.port import Entry
 
 @asynccontextmanager
 async def turn(engine: AsyncEngine, vpd: str, folder: str) -> AsyncIterator[bool]:
-    """Hold a connection's turn; yield whether it was free. Replicas leave a connection to whoever has its turn."""
+    """Try to lock a connection, and yield whether that succeeded. Only the lock holder polls it."""
     async with engine.begin() as connection:
         yield await locks.try_lock_for_transaction(connection, locks.make_collection_key(vpd, folder))
 
 
 async def fresh(connection: AsyncConnection, vpd: str, folder: str, listed: Sequence[Entry]) -> set[Entry]:
-    """Return what was never fetched before: a file of known name with another size or time is another file."""
+    """Return the entries never fetched before. A known name with another size or time is a new file."""
     rows = await connection.execute(
         _FRESH,
         {
@@ -37,7 +37,7 @@ async def fresh(connection: AsyncConnection, vpd: str, folder: str, listed: Sequ
 
 
 async def note(connection: AsyncConnection, vpd: str, folder: str, entry: Entry, sha256: str, moment: datetime) -> None:
-    """Note that a file was fetched and stands whole in our folder."""
+    """Record that a file was fetched completely into the local folder."""
     row = insert(COLLECTED).values(
         vpd=vpd,
         folder=folder,

@@ -1,4 +1,4 @@
-"""Finds files and archives them."""
+"""Scans the inbound folders and archives new files."""
 
 import asyncio
 import os
@@ -25,13 +25,13 @@ from shared.transport.port import Entry
 FOLDERS: Final = {"esr": "from-esr", "lms": "from-lms", "trust": "from-trust"}
 
 _Found = tuple[Path, int, int]
-"""A path, its size and its time of change in nanoseconds."""
+"""A path, its size and its modification time in nanoseconds."""
 
 log = structlog.get_logger(__name__)
 
 
 class Door:
-    """Looks at the folders of every trust. What it is given it neither moves nor changes."""
+    """Polls each trust's inbound folders and archives new files. The originals are left untouched."""
 
     def __init__(
         self,
@@ -47,12 +47,12 @@ class Door:
         self._archive = archive
         self._settle_seconds = settle_seconds
         self._seen: dict[str, tuple[int, int]] = {}
-        """Size and time of change of each file that was taken, by its path."""
+        """Size and modification time of each ingested file, by path."""
         self.taken = 0
-        """Files taken in this life of the process."""
+        """Files ingested since the process started."""
 
     async def run(self) -> int:
-        """Take new files; return how many there were. Raises StorageUnavailableError when they cannot be kept."""
+        """Ingest new files and return their number. Raises StorageUnavailableError if archiving fails."""
         taken = 0
         found, failure = await asyncio.to_thread(self._look)
         for (vpd, origin), files in found.items():
@@ -64,7 +64,7 @@ class Door:
         return taken
 
     async def would_lose(self, vpd: str, origin: str, entry: Entry) -> bool:
-        """Tell whether another file stands under the name of ``entry`` that is not taken yet."""
+        """Whether a different file that has not been ingested yet has the name of ``entry``."""
         path = self._files / vpd / FOLDERS[origin] / entry.name
         with storage_explained():
             try:
@@ -77,7 +77,7 @@ class Door:
         return bool(await self._unknown(vpd, origin, [(path, *stands)]))
 
     def _look(self) -> tuple[dict[tuple[str, str], list[_Found]], OSError | None]:
-        """Return what is new in each folder, and what keeps a folder from being read; the others do not wait for it."""
+        """Return each folder's new files, and any read error. One unreadable folder does not block the others."""
         found: dict[tuple[str, str], list[_Found]] = {}
         failure: OSError | None = None
         for vpd, origin in self._sources:
@@ -91,9 +91,9 @@ class Door:
         return found, failure
 
     def _candidates(self, vpd: str, origin: str) -> list[_Found]:
-        """Return files that are new or changed here and have stood still for a while.
+        """Return the files that are new or changed and have become stable.
 
-        Folders keep years of files, and are looked at every two seconds: known ones must cost next to nothing.
+        Folders hold years of files and are scanned every 2 seconds, so known files must be very cheap to skip.
         """
         found: list[_Found] = []
         for entry in _files(f"{self._files}/{vpd}/{FOLDERS[origin]}"):
@@ -103,13 +103,13 @@ class Door:
                 continue
             if self._seen.get(entry.path) == (stat.st_size, stat.st_mtime_ns) or is_passed_over(entry.name):
                 continue
-            # A sender's clock may be ahead: what counts is that the file is not being written now.
+            # The sender's clock may be ahead. What matters is that the file is not being written now.
             if abs(time.time() - stat.st_mtime) >= self._settle_seconds:
                 found.append((Path(entry.path), stat.st_size, stat.st_mtime_ns))
         return sorted(found)
 
     async def _unknown(self, vpd: str, origin: str, found: Sequence[_Found]) -> list[Path]:
-        """Leave out what was taken before, in this life of the process or an earlier one, without reading it again."""
+        """Filter out files already ingested by any process, without reading them again."""
         if not found:
             return []
         names = [self._sources[vpd, origin].name_of(shown(path)) for path, _, _ in found]
@@ -124,11 +124,11 @@ class Door:
     async def _take(self, vpd: str, origin: str, path: Path) -> int:
         try:
             taken = await asyncio.to_thread(self._archive.keep, vpd, path)
-        except OSError as error:  # unreadable, or collected by someone else: the others must not wait for it
+        except OSError as error:  # unreadable or removed; continue with the others
             log.warning("file cannot be read", vpd=vpd, error=type(error).__name__)
             return 0
         if taken is None:
-            return 0  # it is still being written: looked at again next time
+            return 0  # still being written; retry on the next scan
         sha256, stat = taken
         name = self._sources[vpd, origin].name_of(shown(path))
         found = Arrival(vpd, name, sha256, origin, stat.st_size, stat.st_mtime_ns)
@@ -151,15 +151,15 @@ class Door:
 
 
 def _files(folder: str) -> list[os.DirEntry[str]]:
-    """Return the files of a folder; none where there is no folder."""
+    """Return the files in a folder, or none if it does not exist."""
     try:
         with os.scandir(folder) as entries:
-            # Of a link only pathlib answers whatever is wrong with it.
+            # Only pathlib handles every kind of broken link without raising.
             return [one for one in entries if (Path(one).is_file() if one.is_symlink() else one.is_file())]
     except (FileNotFoundError, NotADirectoryError):
         return []
 
 
 def shown(path: Path) -> str:
-    """Return a file's name as text: a name may hold bytes that are not UTF-8, which no database would take."""
+    """Return a file's name as text, replacing non-UTF-8 bytes that the database would reject."""
     return os.fsencode(path.name).decode("utf-8", "replace")

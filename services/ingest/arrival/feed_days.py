@@ -1,4 +1,4 @@
-"""What became of each day's file from ESR, derived from the stored files. No I/O here."""
+"""The outcome of each day's ESR file, derived from the stored files. No I/O."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -36,7 +36,7 @@ class FeedDay:
 def assess_day(
     day: date, files: Sequence[FeedFile], calendar: FileCalendar, watched_since: datetime, now: datetime
 ) -> FeedDay:
-    """Return whether a day's file was applied in its night, and what went wrong. Before the watch, nothing is late."""
+    """Return whether a day's file was applied overnight, and any issues. Nothing is late before monitoring began."""
     due = datetime.combine(day, time.fromisoformat(calendar.latest), LONDON)
     deadline = max(due, datetime.combine(day, NIGHT_ENDS, LONDON)) + GRACE
     if not files:

@@ -1,4 +1,4 @@
-"""Routes that say what became of each day's file from ESR. The console draws its grid of nights from them."""
+"""Routes that report the outcome of each day's ESR file, for the console's grid of nights."""
 
 from collections import defaultdict
 from collections.abc import Sequence

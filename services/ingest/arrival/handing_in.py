@@ -1,4 +1,4 @@
-"""The HTTP door for whole files: what an operator hands in goes the way of a file that was found in its folder."""
+"""The endpoint for uploading whole files. An upload is processed like a file found in its folder."""
 
 import time
 from collections.abc import Mapping
@@ -17,7 +17,7 @@ from shared.saved.names import is_passed_over
 from shared.service.routing import Vpd, handle
 
 LONGEST: Final = 16 * 1024 * 1024
-"""Bytes of a file that is handed in so; larger ones are put into their folder."""
+"""Larger files must be put in their inbound folder."""
 
 _BODY: Final[dict[str, Any]] = {
     "requestBody": {"required": True, "content": {"application/octet-stream": {"schema": {"type": "string"}}}}
@@ -27,7 +27,7 @@ _BODY: Final[dict[str, Any]] = {
 def add_handing_in(
     router: APIRouter, sources: Mapping[tuple[str, str], Source], work: Work, archived: Archived
 ) -> None:
-    """Add the route to those of one trust. ``sources``: by trust and origin."""
+    """Add the upload route. ``sources`` is keyed by trust and origin."""
 
     @handle(router, contract.UPLOAD_FILE, raw_body=True, openapi_extra=_BODY)
     async def upload_file(vpd: Vpd, request: Request, query: contract.UploadQuery) -> dict[str, str]:

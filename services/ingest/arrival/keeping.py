@@ -1,4 +1,4 @@
-"""Keeps a file that came otherwise than through a folder."""
+"""Accepts a file that did not arrive through a folder."""
 
 import asyncio
 from collections.abc import Callable
@@ -13,14 +13,14 @@ from shared.db.unit import Unit
 from shared.files import put_file
 
 Archived = Callable[[str, str], Path]
-"""From trust and checksum to where a file's bytes are kept."""
+"""Maps a trust and a checksum to the archived file's path."""
 
 
 async def keep(unit: Unit, archived: Archived, arrival: Arrival, content: bytes, moment: datetime) -> None:
-    """Note the file and archive it, the latter before the former is committed: nothing accepted can be lost.
+    """Record and archive a file. It is archived before the commit, so an accepted file is never lost.
 
-    After a crash in between, the file is ingested from the archive. Two who bring the same file at once wait for each
-    other at its row, so one of them writes.
+    After a crash in between, the file is ingested from the archive. Concurrent uploads of the same file serialise on
+    its row, so only one writes it.
     """
     outcome = await store.add(unit.connection, arrival, moment)
     if outcome == store.NEW:

@@ -1,7 +1,7 @@
-"""Takes files again whose bytes are gone from the archive while they are still needed: a lost disk stops no trust.
+"""Recovers files that are missing from the archive but still needed, so that a lost disk stops no trust.
 
-They are looked for where they lay when they were taken. What a connection brought and nobody has here any more is
-fetched again, as far as the other side still has it. What is nowhere is told to operators by name, and waits alone.
+Each is looked for in its inbound folder, or fetched again if the remote system still has it. A file that cannot be
+found is reported to operators by name, and blocks nothing else.
 """
 
 import asyncio
@@ -27,7 +27,7 @@ log = structlog.get_logger(__name__)
 
 
 class Regain:
-    """Sees to it that the archive holds what is still to be read."""
+    """Ensures that the archive holds every file still to be read."""
 
     def __init__(self, work: Work, sources: Mapping[tuple[str, str], Source], files: Path, archive: Archive) -> None:
         self._work = work
@@ -42,7 +42,7 @@ class Regain:
         return self._missing
 
     async def run(self) -> int:
-        """Look for what is gone; return how many files were found again. Raises StorageUnavailableError."""
+        """Recover missing files and return their number. Raises StorageUnavailableError."""
         async with self._work.reading() as connection:
             rows = (await connection.execute(_NEEDED, {"vpd": sorted({vpd for vpd, _ in self._sources})})).all()
         missing: dict[str, str] = {}
@@ -61,13 +61,13 @@ class Regain:
         return [row for row in rows if not self._archive.path(row.vpd, row.sha256).exists()]
 
     def _find(self, row: AnyRow) -> int:
-        """Archive a file again that lies in its folder; return its time of change, 0 when it does not."""
+        """Re-archive a file from its inbound folder. Return its modification time, or 0 if it is not there."""
         source = self._sources.get((row.vpd, row.origin))
         folder = self._files / row.vpd / FOLDERS[row.origin]
         if source is None or not folder.is_dir():
             return 0
         for path in folder.iterdir():
-            with suppress(OSError):  # it was taken away, or cannot be read: then it is missing
+            with suppress(OSError):  # removed or unreadable, so treat it as missing
                 if source.name_of(shown(path)) == row.name and path.stat().st_size == row.size:
                     kept = self._archive.keep(row.vpd, path)
                     if kept and kept[0] == row.sha256:
@@ -75,14 +75,14 @@ class Regain:
         return 0
 
     async def _note_found(self, row: AnyRow, mtime_ns: int) -> None:
-        """Let the door know the file as it lies there, so that it is not taken for one that came again."""
+        """Store the file's modification time, so that the scanner does not treat it as a repeat."""
         values = {"mtime_ns": mtime_ns} | ({"code": "", "reason": ""} if row.code == FileCode.F019 else {})
         async with self._work.engine.begin() as connection:
             await connection.execute(update(FILES).where(is_arrival(row.vpd, row.name, row.sha256)).values(values))
         log.info("file archived again", vpd=row.vpd, file=_name(row))
 
     async def _note_missing(self, row: AnyRow) -> None:
-        """Tell which file is needed, and let a connection fetch it once more."""
+        """Report the missing file, and allow its connection to fetch it again."""
         mine = (COLLECTED.c.vpd == row.vpd) & (COLLECTED.c.sha256 == row.sha256)
         async with self._work.engine.begin() as connection:
             await connection.execute(delete(COLLECTED).where(mine))
@@ -93,7 +93,7 @@ class Regain:
 
 
 def _name(row: AnyRow) -> str:
-    """Return what a log may call a file: a name that is not the profile's may be anything, a person's too."""
+    """Return a name that is safe to log. A name outside the profile could contain personal data."""
     return str(row.name if row.stream else row.sha256[:12])
 
 

@@ -1,7 +1,7 @@
-"""Lists and exports that are saved again under their own name: each is the next version, with a name of its own here.
+"""Gives each re-saved list or export a unique versioned name.
 
-Everything that follows from a file is told by its name, so the second ``staff.csv`` becomes ``staff (2).csv``. ESR's
-files have numbers instead: there another file under a known name is a mistake.
+Everything derived from a file is identified by its name, so the second ``staff.csv`` becomes ``staff (2).csv``. ESR's
+files are numbered, so for them a different file with a known name is an error.
 """
 
 from collections.abc import Sequence
@@ -18,14 +18,14 @@ from services.ingest.store import AnyRow, Arrival
 from shared.esr.faults import FileCode
 
 KEPT: Final = frozenset({"lms", "trust"})
-"""Origins of files that people and programs keep under one name."""
+"""Origins whose files are often saved again under the same name."""
 
 _FAILED: Final = frozenset({"quarantined", "refused", "discarded"})
-"""Statuses of files of which nothing was applied: the next may have their name."""
+"""Statuses of files that were never applied, so that their name may be reused."""
 
 
 async def named(connection: AsyncConnection, arrival: Arrival) -> Arrival:
-    """Return an arrival under the name it is to have: its own, that of a version that is known, or the next one's."""
+    """Return the arrival under its own name, the name of a known version, or the next version's name."""
     if arrival.origin not in KEPT or arrival.name.startswith(OWN_PREFIXES):
         return arrival
     versions = await _versions(connection, arrival)
@@ -44,7 +44,7 @@ def _as(arrival: Arrival, name: str) -> Arrival:
 
 
 async def _versions(connection: AsyncConnection, arrival: Arrival) -> Sequence[AnyRow]:
-    """Return what came under a name, the newest version first; what failed comes after what was let in."""
+    """Return the versions of a name, newest first, with failed files after admitted ones."""
     mine = or_(FILES.c.name == arrival.name, FILES.c.found_as == arrival.name)
     query = select(FILES.c.name, FILES.c.sha256, FILES.c.status, FILES.c.code)
     rows = (await connection.execute(query.where(FILES.c.vpd == arrival.vpd, mine))).all()
@@ -52,7 +52,7 @@ async def _versions(connection: AsyncConnection, arrival: Arrival) -> Sequence[A
 
 
 async def _free(connection: AsyncConnection, arrival: Arrival, number: int) -> str:
-    """Return the next name that no file has: a browser numbers its downloads in the same way."""
+    """Return the next unused name, numbered as a browser numbers downloads."""
     path = PurePath(arrival.name)
     while True:
         name = f"{path.stem} ({number}){path.suffix}"

@@ -1,4 +1,4 @@
-"""Watches the file calendar: silence, late files, early files. Each is told once."""
+"""Monitors the file calendar for silence, late files and early files. Each alarm is raised once."""
 
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date, datetime, timedelta
@@ -24,7 +24,7 @@ log = structlog.get_logger(__name__)
 
 
 class Watch:
-    """Compares what came with what was to come, for every trust."""
+    """Compares each trust's received files with its calendar."""
 
     def __init__(self, work: Work, trusts: Sequence[TrustConfig], taken: Callable[[], int]) -> None:
         self._work = work
@@ -33,9 +33,9 @@ class Watch:
         self._looked: tuple[datetime, int] | None = None
 
     async def run(self) -> int:
-        """Tell what is new; return how many alarms were raised.
+        """Raise new alarms and return their number.
 
-        Looks again once the minute has changed, or files were taken (``taken`` counts them).
+        Checks again only when the minute has changed or more files have been ingested.
         """
         now = self._work.clock.now().replace(tzinfo=None, second=0, microsecond=0)
         state = (now, self._taken())
@@ -46,9 +46,9 @@ class Watch:
         return raised
 
     async def check(self, vpd: str, day: date) -> dict[str, int]:
-        """Say of a day whether a file of its own was ``expected``, how many ``came``, and how many are accounted for.
+        """Return whether a file was ``expected`` on a day, how many ``came``, and how many are accounted for.
 
-        Alarms that hold by now are raised, too.
+        Also raises any alarms now due.
         """
         await self._look((vpd,), self._work.clock.now().replace(tzinfo=None, second=0, microsecond=0))
         async with self._work.reading() as connection:
@@ -90,7 +90,7 @@ async def listing(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]
 
 
 async def _watched_since(connection: AsyncConnection, vpds: Sequence[str], now: datetime) -> dict[str, datetime]:
-    """Return since when each trust's files are watched; where they were not, from now on."""
+    """Return when monitoring of each trust began, starting it now for new trusts."""
     query = select(FEEDS).where(one_of(FEEDS.c.vpd, vpds))
     since = {row.vpd: row.watched_since for row in await connection.execute(query)}
     if new := [vpd for vpd in vpds if vpd not in since]:
@@ -100,7 +100,7 @@ async def _watched_since(connection: AsyncConnection, vpds: Sequence[str], now: 
 
 
 async def _arrivals(connection: AsyncConnection, vpds: Sequence[str], now: datetime) -> dict[str, list[Arrival]]:
-    """Return the feed files of each trust that came lately, and the last one whenever it came."""
+    """Return each trust's recent feed files, and its last one however old."""
     after = now.replace(tzinfo=LONDON) - timedelta(days=LOOK_BACK + 1)
     found: dict[str, list[Arrival]] = {vpd: [] for vpd in vpds}
     for row in await connection.execute(_ARRIVALS, {"vpds": list(vpds), "stream": FEED, "after": after}):
@@ -122,7 +122,7 @@ async def _not_raised(connection: AsyncConnection, found: Sequence[tuple[str, Al
 
 
 async def _of_day(connection: AsyncConnection, vpd: str, day: date) -> list[str]:
-    """Return the states of the feed files of a day, whenever they came."""
+    """Return the statuses of a day's feed files, whenever they arrived."""
     query = select(FILES.c.name, FILES.c.number, FILES.c.status)
     query = query.where(FILES.c.vpd == vpd, FILES.c.stream == FEED, FILES.c.number > 0)
     after = datetime.combine(day - timedelta(days=LOOK_BACK), datetime.min.time(), LONDON)

@@ -1,1 +1,1 @@
-"""Files checked: whether one is sound, and whether it is its turn to be applied."""
+"""Validates files and decides when each may be applied."""

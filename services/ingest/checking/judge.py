@@ -1,4 +1,4 @@
-"""Checks the structure of files that were taken, and rules which of them may be applied next."""
+"""Validates the structure of received files and decides which may be applied next."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -23,7 +23,7 @@ log = structlog.get_logger(__name__)
 
 
 class Judge:
-    """Looks into files, and lets in those whose turn it is."""
+    """Validates files and admits those that are next in order."""
 
     def __init__(
         self,
@@ -35,7 +35,10 @@ class Judge:
         *,
         bundles: bool = True,
     ) -> None:
-        """``on_break`` is told of a trust whose windows do not meet. ``bundles``: what is known may travel in them."""
+        """``on_window_gap`` is called for a trust whose windows do not meet.
+
+        ``bundles`` allows bundling known records.
+        """
         self._work = work
         self._sources = sources
         self._policies = policies
@@ -44,10 +47,10 @@ class Judge:
         self._bundles = bundles
 
     async def run(self) -> int:
-        """Check what was taken and rule on what waits; return how many things changed.
+        """Validate new files and decide on waiting ones. Return the number of changes.
 
-        An outage of the archive (StorageUnavailableError) or the database is raised after everything else was done, and
-        the file waits. Any other error in a file's check quarantines that file.
+        An archive outage (StorageUnavailableError) or database outage is raised after all other work is done, and the
+        file waits. Any other error during validation quarantines the file.
         """
         checked, failed = await self._check()
         ruled, also_failed = await self._rule()
@@ -64,9 +67,9 @@ class Judge:
             try:
                 await self._check_one(row)
                 done += 1
-            except FileNotFoundError:  # its bytes are looked for elsewhere
+            except FileNotFoundError:  # archive recovery handles it
                 continue
-            except OSError as error:  # its bytes cannot be read: the others must not wait for it
+            except OSError as error:  # unreadable; continue with the others
                 log.warning("file cannot be checked", vpd=row.vpd, error=type(error).__name__)
                 failed = StorageUnavailableError(f"a file cannot be read from the archive ({type(error).__name__})")
             except Exception as error:  # noqa: BLE001 - the others must not wait for it
@@ -135,7 +138,7 @@ class Judge:
 
 
 def policy_of(calendar: FileCalendar, profile: Profile) -> Policy:
-    """Return what a trust and its profile decided about the order of files."""
+    """Return the admission policy from a trust's calendar and profile."""
     control = profile.control
     return Policy(
         hold_gaps=control.sequence.gap == "hold",
@@ -150,12 +153,12 @@ def _refuse(unit: Unit, row: store.AnyRow, checked: Checked) -> None:
     code = checked.faults[0].code
     said = events.FileQuarantined(vpd=row.vpd, cause=events.Cause("", row.name, 0), status="quarantined", code=code)
     unit.emit(said, row.name, row.sha256)
-    # A name that is not the profile's may be anything, a person's too: it stays out of the log.
+    # A name outside the profile could contain personal data, so it is not logged.
     log.warning("file quarantined", vpd=row.vpd, file=row.name if checked.stream else "", code=code)
 
 
 async def _keep_roster(unit: Unit, vpd: str, ruling: Ruling) -> None:
-    """Merge the people of a file that is let in, and report those whom a full file leaves out."""
+    """Merge an admitted file's people into the roster, and report those that a full file omits."""
     file = ruling.file
     if ruling.status == "refused":
         await roster.forget(unit.connection, vpd, file.sha256)

@@ -1,7 +1,7 @@
-"""Who the feed has spoken of: tells how many people a full file leaves out, before it is applied and after.
+"""The roster of people in the feed, used to count how many a full file omits before and after it is applied.
 
-A feed file's people are noted when its structure is checked (``mentions``), and merged into the trust's roster when it
-is let in. So the guard can count before anything is applied, in bounded memory, whatever the file's size.
+A feed file's people are recorded at validation (``mentions``) and merged into the trust's roster on admission. The
+guard can therefore count before anything is applied, in bounded memory.
 """
 
 import asyncio
@@ -21,7 +21,7 @@ CHUNK: Final = 5_000
 
 
 async def note(connection: AsyncConnection, vpd: str, sha256: str, mentions: Iterable[Mention]) -> None:
-    """Note the people a feed file speaks of. Of several mentions of a person the last stands."""
+    """Record the people in a feed file. A person's last mention wins."""
     await forget(connection, vpd, sha256)
     rest = iter(mentions)
     while chunk := await asyncio.to_thread(_next, rest):
@@ -37,13 +37,13 @@ def _next(rest: Iterator[Mention]) -> list[Mention]:
 
 
 async def absence(connection: AsyncConnection, vpd: str, sha256: str) -> Absence:
-    """Return how many of the people held a full file leaves out."""
+    """Count the stored people that a full file omits."""
     row = (await connection.execute(_ABSENCE, {"vpd": vpd, "sha256": sha256})).one()
     return Absence(row.absent, row.held)
 
 
 async def let_in(connection: AsyncConnection, vpd: str, file: File) -> int:
-    """Merge a file that is let in; return how many people a full file leaves out who were not left out before."""
+    """Merge an admitted file into the roster. Return the number of people newly omitted by a full file."""
     names: dict[str, Any] = {"vpd": vpd, "sha256": file.sha256, "file": file.name, "number": file.number}
     await connection.execute(_MERGE, names)
     await connection.execute(_REMOVE, {"vpd": vpd, "sha256": file.sha256})
@@ -54,7 +54,7 @@ async def let_in(connection: AsyncConnection, vpd: str, file: File) -> int:
 
 
 async def forget(connection: AsyncConnection, vpd: str, sha256: str) -> None:
-    """Drop what was noted of a file that is let in, or never will be."""
+    """Delete the mentions of a file that has been admitted or never will be."""
     await connection.execute(delete(MENTIONS).where(MENTIONS.c.vpd == vpd, MENTIONS.c.sha256 == sha256))
 
 
@@ -69,8 +69,8 @@ async def absentees(connection: AsyncConnection, vpd: str) -> list[dict[str, str
 
 _NOTE: Final = build_bulk_insert(MENTIONS, ("person_id", "gone"), scalars=("vpd", "sha256"), on_conflict="update")
 
-# Mentions come and go with their file, so the database may think that there are none, or few. Nothing below leaves it
-# a choice but to look each person up by the whole key.
+# Mentions are short-lived, so the planner may think the table is empty or small. These statements force a lookup by the
+# full key.
 
 _ABSENCE: Final = text(
     "SELECT count(*) AS held, count(*) FILTER (WHERE m.said IS NULL) AS absent FROM ingest.roster r LEFT JOIN LATERAL ("

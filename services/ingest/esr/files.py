@@ -75,7 +75,7 @@ class EsrFiles:
 
 
 def _ignored(record: Record) -> Fate | None:
-    """Return the rule by which a record is passed over, None for one that is sent."""
+    """Return the outcome of a record that is skipped, or None if it is sent."""
     if record.ignored:
         return Fate.IGNORED_UNKNOWN_TYPE if record.faults else Fate.IGNORED_LIST_OF_VALUES
     return None if record.routing else Fate.IGNORED_NOT_USED

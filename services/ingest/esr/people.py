@@ -1,4 +1,4 @@
-"""The people a feed file speaks of, read without decoding anything else."""
+"""Reads the person IDs in a feed file without decoding anything else."""
 
 from collections.abc import Iterator
 from pathlib import Path

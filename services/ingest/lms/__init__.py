@@ -1,1 +1,1 @@
-"""What the LMS tells: completion files, certification reports, and completions by HTTP."""
+"""Input from the LMS: completion files, certification reports and completions over HTTP."""

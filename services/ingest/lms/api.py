@@ -1,4 +1,4 @@
-"""The HTTP door for completions: a batch becomes a file, which goes the way of every file; a receipt tells its fate."""
+"""The completions endpoint. A batch is stored and processed as a file, and a receipt reports its outcome."""
 
 import asyncio
 from pathlib import Path as FilePath
@@ -30,7 +30,7 @@ from shared.service.credentials import get_credential
 from shared.service.routing import Vpd, handle
 
 LONGEST_BODY: Final = 10 * 1024 * 1024
-"""Bytes of a request."""
+"""The size limit of a request body."""
 
 Receipt = Annotated[str, Path(pattern=r"^[0-9a-f]{32}$")]
 
@@ -91,7 +91,7 @@ def _add_door(router: APIRouter, config: BridgeConfig, work: Work, archived: Arc
 async def answer(
     work: Work, archived: Archived, vpd: str, origin: str, batch: Batch | list[BatchFault], response: Response
 ) -> Json | Response:
-    """Keep a sound batch and give its receipt, or tell what is wrong with it."""
+    """Store a valid batch and return its receipt, or return its validation errors."""
     if not isinstance(batch, Batch):
         said = {"detail": "nothing was taken; every fault is listed", "faults": msgspec.to_builtins(batch)}
         return JSONResponse(said, 422)
@@ -103,7 +103,7 @@ async def answer(
 
 
 async def body_of(request: Request) -> bytes:
-    """Read the body as far as it may go, whatever length it claims to have."""
+    """Read the body up to the size limit, whatever length it declares."""
     body = bytearray()
     async for chunk in request.stream():
         body += chunk
@@ -113,11 +113,11 @@ async def body_of(request: Request) -> bytes:
 
 
 async def _keep(work: Work, archived: Archived, vpd: str, origin: str, batch: Batch) -> Batch:
-    """Keep the batch's file, and return it as it is kept. A sender whose answer was lost sends again, without harm."""
+    """Store the batch's file and return the batch as stored. Idempotent, so a sender can safely retry."""
     now = work.clock.now()
     async with work.unit() as unit:
         batch = await version_of(unit.connection, archived, vpd, origin, batch)
-        # No time of change: a batch that comes again is a sender's retry, not another file of the same name.
+        # No modification time: a repeated batch is a retry, not another file with the same name.
         arrival = Arrival(vpd, batch.name, batch.sha256, origin, len(batch.content), mtime_ns=0)
         await keep(unit, archived, arrival, batch.content, now)
         action = {"vpd": vpd, "file": batch.name, "sha256": batch.sha256, "at": now, "action": "send", "why": ""}
@@ -166,7 +166,7 @@ def _references(path: FilePath, vpd: str, origin: str) -> list[tuple[str, int]]:
 
 
 def _told(line: int, said: LineFate | None, codes: dict[int, str]) -> dict[str, Any]:
-    """Say what became of one line; the code of one that was given up is told where it is known."""
+    """Describe one line's outcome, with the error code if it was dead-lettered and the code is known."""
     fate = said.fate if said else Fate.PENDING
     told = {"line": line, "fate": fate.group, "rule": fate.name.lower(), "reason": fate.reason}
     return told | ({"code": codes[line]} if fate is Fate.DEAD_LETTERED and line in codes else {})

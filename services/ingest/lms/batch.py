@@ -1,4 +1,4 @@
-"""A batch of completions that came by HTTP: everything wrong with it, or the file it becomes. No I/O here."""
+"""Validates a batch of completions received over HTTP and converts it to a file. No I/O."""
 
 import csv
 import hashlib
@@ -17,14 +17,14 @@ from shared.saved.days import MonthFirstDetector
 from shared.saved.text import MARKS, text_of
 
 MOST: Final = 5000
-"""Completions in one batch."""
+"""The most records allowed in one batch."""
 
 _LONGEST_NAME_SHOWN: Final = 64
 _NAMES: Final = frozenset({*FIELDS, WITHDRAWN, "person_id"})
 
 
 class BatchFault(msgspec.Struct, frozen=True):
-    """One thing wrong. ``index`` counts completions from 0 and is None for the whole; ``text`` holds no value."""
+    """A validation error. ``index`` is zero-based, or None for the whole batch. ``text`` contains no values."""
 
     index: int | None
     field: str
@@ -38,7 +38,7 @@ class TooManyError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Batch:
-    """A sound batch. ``content``: its file in our own form; the same completions always give the same bytes."""
+    """A valid batch. ``content`` is its file in the bridge's format; equal completions give equal bytes."""
 
     records: int
     content: bytes
@@ -50,7 +50,7 @@ class Batch:
 
     @property
     def receipt(self) -> str:
-        """What the sender may ask by: the same for the same batch."""
+        """The ID by which the sender queries the outcome. Equal batches have the same receipt."""
         return self.sha256[:32]
 
     @property
@@ -60,15 +60,15 @@ class Batch:
 
 
 def file_name(receipt: str) -> str:
-    """Return the name of the file that a receipt stands for; see ``file_names.COMPLETIONS_NAME``."""
+    """Return the file name for a receipt; see ``file_names.COMPLETIONS_NAME``."""
     return f"{BY_REQUEST}{receipt}.csv"
 
 
 def read_batch(vpd: str, body: bytes, today: date | None = None) -> Batch | list[BatchFault]:
-    """Read a request's body. Returns every fault when there is any; raises TooManyError.
+    """Parse a request body into a batch, or return all of its errors. Raises BatchTooLargeError.
 
-    A completion that stands twice counts once. Other keys beside ``completions`` are the sender's own affair: a
-    webhook's envelope may have some.
+    A duplicate completion counts once. Keys other than ``completions`` are ignored, because a webhook's envelope may
+    add some.
     """
     items = items_of(body, "completions")
     if items is None:
@@ -101,13 +101,13 @@ def check_date_order(items: Sequence[object], profile: LmsProfile) -> list[Batch
 
 
 def _as_completions(items: Sequence[Mapping[str, str]]) -> bytes:
-    """Return completions as a file. A column that says nothing of any is left out: a batch keeps the bytes it had."""
+    """Return completions as CSV. The withdrawn column is omitted if unused, so older batches keep their bytes."""
     says = any(WITHDRAWN in fields for fields in items)
     return as_file((*FIELDS, WITHDRAWN) if says else FIELDS, items)
 
 
 def items_of(body: bytes, name: str) -> list[Any] | None:
-    """Return the list called ``name`` in a JSON object, None when there is none. Raises TooManyError."""
+    """Return the list called ``name`` in a JSON object, or None. Raises BatchTooLargeError."""
     try:
         said = msgspec.json.decode(text_of(body) if body.startswith(tuple(MARKS)) else body)
     except (ValueError, RecursionError):
@@ -142,7 +142,7 @@ def _read_item(reading: Reading, vpd: str, index: int, item: object) -> tuple[di
 
 
 def as_file(columns: Sequence[str], items: Sequence[Mapping[str, str]]) -> bytes:
-    """Return rows as a file in our own form; the same rows always give the same bytes."""
+    """Return rows as CSV in the bridge's format. Equal rows always give equal bytes."""
     text = io.StringIO(newline="")
     rows = csv.writer(text)
     rows.writerow(columns)

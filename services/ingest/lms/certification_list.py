@@ -1,4 +1,4 @@
-"""Tells which certifications a trust's LMS has, and again when they change."""
+"""Publishes the list of certifications in a trust's LMS whenever it changes."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
@@ -33,7 +33,7 @@ async def publish_if_changed(unit: Unit, vpd: str, listed: Sequence[ListedCertif
 
 
 async def tell_certifications(unit: Unit, vpd: str, after: str, limit: int) -> str:
-    """Tell the whole list again."""
+    """Republish the whole list."""
     del after, limit
     told = await _told(unit, vpd)
     if told is not None:
@@ -42,7 +42,7 @@ async def tell_certifications(unit: Unit, vpd: str, after: str, limit: int) -> s
 
 
 async def _told(unit: Unit, vpd: str) -> tuple[int, Any] | None:
-    """Return the last list with its number; None where there was none."""
+    """Return the number and content of the last list published, or None."""
     query = select(TOTARA_READS.c.listing, TOTARA_READS.c.certifications).where(TOTARA_READS.c.vpd == vpd)
     row = (await unit.connection.execute(query)).first()
     return (row.listing, row.certifications) if row is not None and row.listing else None

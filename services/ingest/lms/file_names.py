@@ -1,4 +1,4 @@
-"""The names of the files that the bridge writes itself, from HTTP requests and from what its readers bring."""
+"""Names of the files that the bridge builds from HTTP requests and from its LMS readers."""
 
 import re
 from typing import Final

@@ -23,11 +23,11 @@ from shared.lms.files import (
 from shared.messaging.topology import LMS
 
 LONGEST_KEY: Final = 2_000
-"""Bytes of what a row of a report is about: what an index of the database can hold. Longer ones are sent each time."""
+"""The longest report row key that a database index can hold. Rows with longer keys are sent every time."""
 
 
 class LmsFiles:
-    """Reads what the LMS of one trust exports. ``others``: profiles by patterns of the names they are for."""
+    """Reads one trust's LMS exports. ``others`` maps file name patterns to further profiles."""
 
     exchange = LMS
 
@@ -37,11 +37,11 @@ class LmsFiles:
         self._others = others or {}
 
     def name_of(self, name: str) -> str:
-        """Any name will do."""
+        """Return the name unchanged; any name is valid."""
         return name
 
     def identify(self, name: str) -> Checked:
-        """The profile that the name chooses gives the kind of file."""
+        """Return the kind of file, from the profile that matches its name."""
         return Checked(STREAM, f"{self._profile_of(name).subject.record}s", "changes", 0, 0, 0)
 
     def check(self, path: Path, name: str, vpd: str) -> Checked:
@@ -51,7 +51,7 @@ class LmsFiles:
         return replace(self.identify(name), records=found.data_records, faults=found.faults, warnings=found.warnings)
 
     def report(self, name: str) -> Report | None:
-        """Return what report a file is. Its profile's name tells: a profile that is renamed tells everything anew."""
+        """Return a file's snapshot report. It is named after the profile, so renaming one resends every row."""
         profile = self._profile_of(name)
         if found := file_names.STATUSES_NAME.fullmatch(name):
             past = found[1] == file_names.HISTORY
@@ -59,14 +59,14 @@ class LmsFiles:
         return Report(profile.name, profile.current) if _is_report(profile) else None
 
     def people(self, path: Path, name: str) -> Iterator[Mention]:
-        """Completion files bring nobody."""
+        """Yield nothing; completion files contain no person records."""
         del path, name
         return iter(())
 
     def lines(self, path: Path, name: str, start: Place) -> Iterator[Line]:
-        """Yield rows, each by the line it begins on. A place's line is the last one of the row before it."""
+        """Yield rows, numbered by their first line. An offset's line is the last line of the previous row."""
         if not start.offset:
-            start = Place()  # earlier releases kept no offset; what they sent is sent again, which does no harm
+            start = Place()  # earlier releases stored no offset; resending is harmless
         profile = self._profile_of(name)
         rows = read_completions(path, profile, self._vpd, offset=start.offset, line=start.line, position=start.position)
         for row in rows:
@@ -96,7 +96,7 @@ def _is_report(profile: LmsProfile) -> bool:
 
 
 def _key(fields: Mapping[str, str]) -> RowKey | None:
-    """Return what a row is about; None where that cannot be told or kept.
+    """Return a row's key, or None if it is incomplete or cannot be stored.
 
     The history may hold one completion with more than one expiry.
     """

@@ -1,4 +1,4 @@
-"""Stores what an LMS reader brings as archived files, together with the reader's position."""
+"""Stores the output of an LMS reader as archived files, together with the reader's position."""
 
 import hashlib
 from collections.abc import Mapping, Sequence

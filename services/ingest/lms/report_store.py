@@ -1,4 +1,4 @@
-"""The SQL for readers of reports: which rows have been seen, and how far each report has been read."""
+"""Queries for report readers: which rows have been seen, and how far each report has been read."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -12,27 +12,27 @@ from shared.lms.reader_port import ReadSoFar, Row
 
 
 async def read_so_far(connection: AsyncConnection, vpd: str, report: int) -> ReadSoFar | None:
-    """Return how far a report was read, None when never."""
+    """Return how far a report has been read, or None if it never was."""
     query = select(MOODLE_READS).where(MOODLE_READS.c.vpd == vpd, MOODLE_READS.c.report == report)
     row = (await connection.execute(query)).first()
     return ReadSoFar(row.high, row.full_at) if row else None
 
 
 async def note_read(connection: AsyncConnection, vpd: str, report: int, said: ReadSoFar) -> None:
-    """Note how far a report was read."""
+    """Store how far a report has been read."""
     row = insert(MOODLE_READS).values(vpd=vpd, report=report, high=said.high, full_at=said.full_at)
     values = {"high": row.excluded.high, "full_at": row.excluded.full_at}
     await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "report"], set_=values))
 
 
 async def fresh(connection: AsyncConnection, vpd: str, rows: Sequence[Row]) -> list[Row]:
-    """Return rows that no completion handed in was shown as, in order."""
+    """Return the rows whose displayed time matches no ingested completion, in order."""
     found = await connection.execute(_FRESH, {"vpd": vpd, **_columns(rows), "shown": [row.shown for row in rows]})
     return [Row(row.user_idnumber, row.course_idnumber, row.shown) for row in found]
 
 
 async def handed_in(connection: AsyncConnection, vpd: str, seconds: Mapping[Row, int]) -> set[Row]:
-    """Return rows whose completion was handed in before, shown as something else then."""
+    """Return the rows whose completion was already ingested under a different displayed time."""
     rows = list(seconds)
     given = {"vpd": vpd, **_columns(rows), "second": list(seconds.values())}
     held = {(row.user_idnumber, row.course_idnumber, row.second) for row in await connection.execute(_HELD, given)}
@@ -40,7 +40,7 @@ async def handed_in(connection: AsyncConnection, vpd: str, seconds: Mapping[Row,
 
 
 async def note(connection: AsyncConnection, vpd: str, seconds: Mapping[Row, int], file: str) -> None:
-    """Note completions as handed in with a file; of those that are noted, how they are shown now."""
+    """Record completions as ingested in a file, updating the displayed time of known ones."""
     rows = list(seconds)
     given = {"vpd": vpd, **_columns(rows), "second": list(seconds.values()), "shown": [row.shown for row in rows]}
     await connection.execute(_NOTE, given | {"file": file})

@@ -1,7 +1,8 @@
-"""Whether a batch that is the same as an earlier one is a sender's retry, or says anew what was so before.
+"""Decides whether a batch identical to an earlier one is a retry or a new submission.
 
-Nobody gives up on a request and then sends other news of the same thing before it. So the same batch counts again once
-a later one has spoken of something in it. It is then another file, told apart by a blank line at its end.
+A sender does not retry a request after sending newer data about the same record. So an identical batch counts again
+once a later batch has touched any of its records. It is then stored as a new file, distinguished by a trailing blank
+line.
 """
 
 import asyncio
@@ -23,14 +24,14 @@ from services.ingest.schema import FILES
 from shared.esr.faults import FileCode
 
 NAMED_BY: Final = ("user_idnumber", "certification_idnumber", "completed_at")
-"""Columns that say which completion a row is about; of people it is the reference."""
+"""Columns that identify a completion. People are identified by their reference."""
 
 LOOKED_THROUGH: Final = 2_000
-"""Later batches that are looked through. Nobody tries a request again after so many others."""
+"""Later batches to search. No sender retries a request after this many others."""
 
 
 async def version_of(connection: AsyncConnection, archived: Archived, vpd: str, origin: str, batch: Batch) -> Batch:
-    """Return a batch as it is to be kept: as it was before, or as its next version."""
+    """Return the batch to store: unchanged, or as its next version."""
     while (received := await _received(connection, vpd, batch)) is not None:
         later = await _later(connection, vpd, origin, received)
         paths = [archived(vpd, sha256) for sha256 in later]
@@ -41,7 +42,7 @@ async def version_of(connection: AsyncConnection, archived: Archived, vpd: str, 
 
 
 async def _received(connection: AsyncConnection, vpd: str, batch: Batch) -> datetime | None:
-    """Return when a batch came; None when it has not, or is asked for because the archive has lost it."""
+    """Return when a batch arrived, or None if it is new or the archive has lost it."""
     mine = (FILES.c.vpd == vpd) & (FILES.c.name == batch.name) & (FILES.c.sha256 == batch.sha256)
     query = select(FILES.c.received_at).where(mine, FILES.c.code != FileCode.F019)
     found: datetime | None = await connection.scalar(query)
@@ -58,7 +59,7 @@ async def _later(connection: AsyncConnection, vpd: str, origin: str, received: d
 
 
 def _speak_of(content: bytes, paths: Sequence[Path]) -> bool:
-    """Whether any of these files is about something that the batch is about. One that is gone says nothing."""
+    """Whether any of these files shares a record with the batch. Missing files are ignored."""
     mine = _named(content)
     return any(path.exists() and not mine.isdisjoint(_named(path.read_bytes())) for path in paths)
 

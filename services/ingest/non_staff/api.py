@@ -1,4 +1,4 @@
-"""The HTTP door for people who are not in ESR: a batch becomes a file, which goes the way of every file."""
+"""The endpoint for people who are not in ESR. A batch is stored and processed as a file."""
 
 from typing import Any, Final
 
@@ -37,7 +37,7 @@ _BODY: Final[dict[str, Any]] = {
 
 
 def add_non_staff_route(router: APIRouter, context: Context, archived: Archived) -> None:
-    """Add the route to those of one trust. What became of a batch is told by its receipt, as for completions."""
+    """Add the route. As for completions, a receipt reports the batch's outcome."""
 
     @handle(router, contract.SEND_NON_STAFF, raw_body=True, openapi_extra=_BODY, responses=BATCH_ERRORS)
     async def accept_non_staff(vpd: Vpd, request: Request, response: Response) -> Json | Response:

@@ -1,4 +1,4 @@
-"""A batch of people who are not in ESR that came by HTTP: everything wrong with it, or its file. No I/O here."""
+"""Validates an HTTP batch of people who are not in ESR and converts it to a file. No I/O."""
 
 from collections.abc import Mapping
 from typing import Final
@@ -8,15 +8,15 @@ from shared.codes import LmsCode
 from shared.lms.files import NonStaffReading, non_staff_profile
 
 COLUMNS: Final = {field.header: field.name for field in non_staff_profile().fields}
-"""Our names of fields by what they are called in files and requests."""
+"""Maps the field names used in files and requests to internal names."""
 
 _LONGEST_NAME_SHOWN: Final = 64
 
 
 def read_people(body: bytes) -> Batch | list[BatchFault]:
-    """Read a request's body. Returns every fault when there is any; raises TooManyError.
+    """Parse a request body into a batch, or return all of its errors. Raises BatchTooLargeError.
 
-    Someone who stands twice with the same details counts once. Other keys beside ``people`` are not looked at.
+    A person repeated with the same details counts once. Keys other than ``people`` are ignored.
     """
     items = items_of(body, "people")
     if items is None:

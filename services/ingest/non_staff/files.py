@@ -11,12 +11,12 @@ from shared.messaging.topology import LMS
 
 
 class NonStaffFiles:
-    """Reads lists of volunteers, students, bank and honorary staff; each row puts one on the list, or takes one off."""
+    """Reads lists of volunteers, students, bank and honorary staff. Each row adds or removes one person."""
 
     exchange = LMS
 
     def name_of(self, name: str) -> str:
-        """Any name will do."""
+        """Return the name unchanged; any name is valid."""
         return name
 
     def identify(self, name: str) -> Checked:
@@ -31,12 +31,12 @@ class NonStaffFiles:
         return replace(self.identify(name), records=found.data_records, faults=found.faults, warnings=found.warnings)
 
     def people(self, path: Path, name: str) -> Iterator[Mention]:
-        """Such files bring none of ESR's people."""
+        """Yield nothing; these files contain no ESR people."""
         del path, name
         return iter(())
 
     def lines(self, path: Path, name: str, start: Place) -> Iterator[Line]:
-        """Yield rows, each by the line it begins on. A place's line is the last one of the row before it."""
+        """Yield rows, numbered by their first line. An offset's line is the last line of the previous row."""
         del name
         rows = read_completions(
             path, non_staff_profile(), offset=start.offset, line=start.line, position=start.position

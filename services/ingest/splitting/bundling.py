@@ -1,4 +1,4 @@
-"""Puts the records of a full file that follows another into bundles, one at a time for each service that owns some."""
+"""Bundles the records of a repeat full file, with one open bundle for each consuming service."""
 
 from typing import Final
 
@@ -14,14 +14,14 @@ from shared.messaging.topology import BUNDLES, RECORDS, Topology
 from shared.tracing.tracer import TRACER
 
 SIZE: Final = 500
-"""Records in a bundle at most. Its owner stores them in one transaction."""
+"""The most records in a bundle. The consumer stores them in one transaction."""
 
 ALONE: Final = frozenset({"competence.upsert"})
-"""Records that never travel in bundles: each time a competence is told of, a draft of mappings may be due."""
+"""Record types that are never bundled: every competence record may trigger a draft of mappings."""
 
 
 class Bundling:
-    """Bundles of one file that are being filled."""
+    """Collects one file's records into bundles."""
 
     def __init__(self, turn: Turn, timestamp: int) -> None:
         self._turn = turn
@@ -32,7 +32,7 @@ class Bundling:
         self._full: list[Message] = []
 
     def add(self, line: Line) -> bool:
-        """Take in a record; False when it has to travel by itself, as one does whose trace is kept."""
+        """Add a record. Return False if it must be sent on its own, for example because it is traced."""
         turn = self._turn
         if TRACER.of_record(turn.vpd, turn.stream, turn.number, line.fields):
             return False
@@ -53,13 +53,13 @@ class Bundling:
         return True
 
     def take(self) -> list[Message]:
-        """Return all that was taken in, as messages."""
+        """Return all bundles as messages and start afresh."""
         taken = self._full + [self._message(queue, held) for queue, held in sorted(self._open.items())]
         self._full, self._open = [], {}
         return taken
 
     def _queue_of(self, type_: str) -> str:
-        """Return the queue for bundles of the service that owns records of a type; empty when it has none."""
+        """Return the bundle queue of the service that owns a record type, or an empty string if it has none."""
         if type_ not in self._queues:
             owner = self._topology.routes(RECORDS, type_)[0].partition(".")[0]
             queues = self._topology.routes(BUNDLES, owner + ENDING)

@@ -1,7 +1,7 @@
-"""Splits files into one message per record, files of all trusts taking turns.
+"""Splits files into one message per record, taking the files of all trusts in round robin.
 
-Within a turn, reading goes on while the broker still confirms what was read before. What is noted at the end of a turn
-is only what was confirmed, so dying at any moment means that some records are sent again, with the same message ids.
+Reading continues while the broker confirms earlier records. Only confirmed records are checkpointed, so a crash at any
+point means that some are sent again with the same message IDs.
 """
 
 import asyncio
@@ -33,30 +33,32 @@ STEP: Final = 1_000
 """Records read and published together."""
 
 TURN: Final = 4_000
-"""Records of one file before the next file that waits has its turn, at most: between two notes in the database."""
+"""The most records of one file between two checkpoints, after which another waiting file gets a turn."""
 
 FAULTY: Final = 1_000
-"""Faulty records after which a turn ends: they are written with the note, which must not grow without bounds."""
+"""Invalid records that end a turn. They are written with the checkpoint, which must stay bounded."""
 
 IN_FLIGHT: Final = 2_000
-"""Records of one file that may be on their way, sent but without a fate. More would not make it faster."""
+"""The most records of one file that may be sent but have no outcome yet. More would not be faster."""
 
 AMONG_OTHERS: Final = 500
-"""The same while another trust's file is at work: its records wait behind these in the same queues. Fewer on their way
-means smaller batches, so a file by itself is faster by half."""
+"""The same limit while another trust's file is in progress, because its records queue behind these.
+
+A lower limit means smaller batches, so a file on its own is 50% faster.
+"""
 
 ROOM: Final = 4
-"""A file goes on once there is room for such a share of them: not for each record that has met its fate."""
+"""A file resumes once one part in this many of its limit is free, rather than after every outcome."""
 
 SHARE_OF_CLAIM: Final = 1 / 3
-"""After this share of its claim a turn ends however little was sent, so that what was sent can still be noted."""
+"""A turn ends after this share of its lease, so that there is always time to checkpoint."""
 
 
 log = structlog.get_logger(__name__)
 
 
 class Splitter:
-    """Sends the records of files that were let in."""
+    """Publishes the records of admitted files."""
 
     def __init__(
         self,
@@ -75,7 +77,7 @@ class Splitter:
         self._vpds = sorted({vpd for vpd, _ in sources})
 
     async def run(self) -> int:
-        """Give one file its turn, and further ones while no other file waits; return how many records were sent."""
+        """Give one file a turn, and more while no other file waits. Return the number of records sent."""
         async with self._work.engine.begin() as connection:
             turn = await turns.claim(connection, self._vpds, self._claim_seconds, _limits())
         if turn is None:
@@ -83,15 +85,15 @@ class Splitter:
         pipeline = Pipeline(self._broker, turn.place)
         try:
             return await self._send(turn, pipeline)
-        except FileNotFoundError:  # its bytes are looked for elsewhere, and it has no turn until they are found
+        except FileNotFoundError:  # archive recovery handles it; the file is skipped until then
             return 0
-        except FileRefusedError:  # it was let in under another profile
+        except FileRefusedError:  # it was admitted under a different profile
             log.warning("file is checked again", vpd=turn.vpd, file=turn.name)
             async with self._work.engine.begin() as connection:
                 await turns.check_again(connection, turn)
             return 0
         except asyncio.CancelledError:
-            with suppress(Exception):  # where it cannot be given up, the claim runs out by itself
+            with suppress(Exception):  # if the release fails, the lease expires anyway
                 async with self._work.engine.begin() as connection:
                     await turns.give_up(connection, turn)
             raise
@@ -99,12 +101,12 @@ class Splitter:
             await pipeline.abandon()
 
     async def start_over(self) -> None:
-        """Send again the records of files that are not accounted for: the broker has forgotten what it held."""
+        """Resend the records of files that are not accounted for, after the broker has lost data."""
         async with self._work.engine.begin() as connection:
             await turns.start_over(connection)
 
     async def _send(self, turn: Turn, pipeline: Pipeline) -> int:
-        """Send turn after turn. Between two, what the broker has confirmed is noted while it takes the rest."""
+        """Send turn after turn, checkpointing confirmed records while the broker receives the rest."""
         feed = self._feed_of(turn)
         sent, accounted = 0, turn.accounted
         goes_on: Others | None = Others(wait=False, at_work=turn.others)
@@ -112,7 +114,7 @@ class Splitter:
             room = _room(feed.position - accounted, goes_on.at_work, bundled=turn.bundled)
             try:
                 goes_on = await self._one_turn(turn, feed, pipeline, min(TURN, room))
-            except Exception:  # whatever it was, what is confirmed need not be sent again
+            except Exception:  # checkpoint confirmed records on any error, to avoid resending them
                 await self._note(turn, pipeline.take())
                 raise
             part = pipeline.take()
@@ -123,12 +125,14 @@ class Splitter:
         return sent
 
     async def _one_turn(self, turn: Turn, feed: "_Feed", pipeline: Pipeline, records: int) -> Others | None:
-        """Publish so many records. Returns what else there is when the file may go on at once; else all that was
-        published is confirmed.
+        """Publish up to ``records`` records.
+
+        Returns the current contention if the file may continue at once. Otherwise waits for all confirms and returns
+        None.
         """
         try:
             whole = await feed.give(pipeline, records)
-        except Exception:  # a file that cannot be read further is not sent again and again up to there
+        except Exception:  # finish, so that an unreadable file is not resent up to this point on every attempt
             await pipeline.finish()
             raise
         if whole:
@@ -149,15 +153,15 @@ class Splitter:
     async def _note(
         self, turn: Turn, sent: Stretch, seconds: float | None = None, *, ended: bool = False
     ) -> int | None:
-        """Note what was confirmed, with the fates of the records that were not to be sent.
+        """Checkpoint the confirmed records, with the outcomes of those that were not sent.
 
-        The claim is kept for so many more seconds, or given up. ``ended``: all there is in the file was confirmed,
-        which may be less than was counted, when an earlier release has counted it. Returns how many of the file's
-        records have a fate; None: we were too slow, and another replica goes on from where we began.
+        The lease is extended by ``seconds``, or released. ``ended`` means the whole file is confirmed, possibly with
+        fewer records than an earlier release counted. Returns how many of the file's records have an outcome, or None
+        if the lease expired and another replica has taken over.
         """
         done = ended or sent.after.position >= turn.records
         async with self._work.unit() as unit:
-            # The file's row is locked before its fates, as everywhere.
+            # Lock the file's row before its outcomes, as everywhere.
             held = await store.lock_accepted(unit.connection, [(turn.vpd, turn.name)])
             place = turns.Kept(sent.after, sent.warned, done=done, seconds=seconds)
             accounted = await turns.keep_place(unit.connection, turn, place)
@@ -176,7 +180,7 @@ class Splitter:
         return source.report(turn.name) if isinstance(source, ReportSource) else None
 
     def _own_fates(self, unit: Unit, turn: Turn, sent: Stretch) -> Iterator[tuple[FileKey, Range]]:
-        """Give a fate to the records that were not sent, and put the faulty ones aside for an operator."""
+        """Yield outcomes for the records that were not sent, and dead-letter the invalid ones."""
         fates = list(sent.ignored)
         for message, error in sent.faulty:
             queue = self._topology.routes(message.exchange, message.type)[0]
@@ -187,19 +191,19 @@ class Splitter:
 
 
 class _Feed:
-    """Gives a file's records to a pipeline, a turn at a time."""
+    """Feeds a file's records to a publish pipeline, one turn at a time."""
 
     def __init__(self, reader: StepReader, sifter: Sifter | None, position: int, seconds: float) -> None:
         self._reader = reader
         self._sifter = sifter
         self._seconds = seconds
         self.position = position
-        """Records of the file that were given so far."""
+        """Records of the file fed so far."""
         self.ended = False
-        """Whether there are no more."""
+        """Whether the end of the file was reached."""
 
     async def give(self, pipeline: Pipeline, records: int) -> bool:
-        """Give the next records; tell whether as many as said. Fewer at the file's end, or when faulty or too slow."""
+        """Feed the next records. Return False if stopped early by end of file, invalid records or the time limit."""
         until = time.monotonic() + self._seconds
         left, faulty = records, 0
         while left > 0 and faulty < FAULTY and time.monotonic() < until:
@@ -217,7 +221,7 @@ class _Feed:
 
 
 def _limits() -> Limits:
-    """Return how many records of a file may be on their way when it has its turn."""
+    """Return the most in-flight records at which a file may start a turn."""
     return Limits(*(most - most // ROOM for most in (IN_FLIGHT, AMONG_OTHERS)))
 
 

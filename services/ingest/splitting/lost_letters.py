@@ -49,7 +49,7 @@ class DeadLetterRebuilder:
     async def __call__(self, unit: Unit, vpd: str, after: str, limit: int) -> str:
         """Publish up to ``limit`` dead letters that follow the cursor ``after``; return the next, empty at the end."""
         name, start = _parse_cursor(after)
-        # A file whose retention has ended was answered long ago.
+        # A file whose retention has ended was confirmed long ago.
         query = select(FILES).where(
             FILES.c.vpd == vpd,
             FILES.c.name >= name if start.position else FILES.c.name > name,

@@ -1,4 +1,4 @@
-"""Steps of a file on their way to the broker, the next one sent before the last is confirmed."""
+"""Pipelined publishing of a file's chunks: the next is sent before the last is confirmed."""
 
 import asyncio
 from collections import deque
@@ -9,11 +9,11 @@ from services.ingest.splitting.steps import Stretch
 from shared.messaging.broker import Broker
 
 AHEAD: Final = 2
-"""Steps that may be unconfirmed while the next one is read."""
+"""Chunks that may be unconfirmed while the next one is read."""
 
 
 class Pipeline:
-    """Publishes steps, and keeps in order what the broker has confirmed, from ``start`` on."""
+    """Publishes chunks and accumulates the confirmed ones in order, from ``start``."""
 
     def __init__(self, broker: Broker, start: Place) -> None:
         self._broker = broker
@@ -21,24 +21,24 @@ class Pipeline:
         self._going: deque[tuple[Stretch, asyncio.Task[None]]] = deque()
 
     async def add(self, step: Stretch) -> None:
-        """Publish a step; wait while too many are unconfirmed. Raises what kept an earlier one from being published."""
+        """Publish a chunk, waiting if too many are unconfirmed. Raises any earlier chunk's publish error."""
         self._going.append((step, asyncio.create_task(self._broker.publish(step.messages))))
         if len(self._going) > AHEAD:
             await self._oldest()
 
     def take(self) -> Stretch:
-        """Return what was confirmed since this was last asked."""
+        """Return the records confirmed since the last call."""
         taken = self._confirmed
         self._confirmed = Stretch(taken.after)
         return taken
 
     async def finish(self) -> None:
-        """Wait until every step is confirmed."""
+        """Wait until every chunk is confirmed."""
         while self._going:
             await self._oldest()
 
     async def abandon(self) -> None:
-        """Leave alone what is not confirmed, and nothing running."""
+        """Cancel all unconfirmed publishes and wait for them to stop."""
         for _, task in self._going:
             task.cancel()
         await asyncio.gather(*(task for _, task in self._going), return_exceptions=True)

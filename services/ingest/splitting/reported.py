@@ -1,7 +1,7 @@
-"""Reports that tell everything anew each time: which rows are new or different, and who is in them no more.
+"""Compares snapshot reports to find new, changed and removed rows.
 
-What was sent of each row is kept as a digest, written in the transaction that notes how far a file was sent: a file
-that is read again from somewhere sends the same messages again, and nothing is left out.
+A digest of each row sent is stored in the checkpoint's transaction, so rereading a file from any checkpoint sends the
+same messages and omits nothing.
 """
 
 import hashlib
@@ -23,17 +23,20 @@ from shared.messaging.message import Message, derived_id, trace_of
 from shared.messaging.topology import LMS
 
 FEW: Final = 100
-"""So many rows may vanish between two reports, however few there are, and are told of at once."""
+"""Up to this many rows missing from a report are published as removed at once, whatever its size."""
 
 SHARE: Final = 0.05
-"""The same as a share of all rows. More are told of when the next report leaves them out too: one that was cut short,
-or made with another filter, must not end everybody's certifications."""
+"""The same limit as a share of all rows.
+
+Beyond both, rows are removed only if the next report also omits them: a truncated or differently filtered report must
+not end everyone's certifications.
+"""
 
 log = structlog.get_logger(__name__)
 
 
 class Sifter:
-    """Takes out of a report's rows those that say what was sent before, for one turn."""
+    """Filters out report rows that are unchanged since they were last sent, for one lease."""
 
     def __init__(self, engine: AsyncEngine, turn: Turn, report: Report) -> None:
         self._engine = engine
@@ -42,10 +45,10 @@ class Sifter:
         self._told: set[RowKey] = set()
 
     async def sift(self, step: Stretch) -> None:
-        """Turn rows of a step into messages, or into lines that are unchanged.
+        """Sort a chunk's rows into messages and unchanged lines.
 
-        What this very file has sent is sent again: the file is read anew because the broker forgot it, or says two
-        things of one person and certification, of which the later has to come last.
+        Rows already sent from this same file are sent again. Either the file is being reread after the broker lost
+        data, or it has two rows for one person and certification and the later must come last.
         """
         rows, step.rows = step.rows, []
         if not rows:
@@ -64,7 +67,7 @@ class Sifter:
 
 
 async def note(unit: Unit, turn: Turn, report: Report, sent: Stretch, *, done: bool) -> None:
-    """Write down which rows were sent and seen; at the end of a report of what stands now, tell who is gone."""
+    """Record the rows sent and seen. At the end of a current-state report, publish the removed rows."""
     told = sorted(sent.told.items(), key=lambda one: _identity(one[0]))
     if told:
         values = {"digest": [digest for _, digest in told]}
@@ -85,7 +88,7 @@ async def _held(
 
 
 async def _gone(connection: AsyncConnection, turn: Turn, report: Report) -> list[RowKey]:
-    """Forget rows that are in the report no more, and return them; of too many only those missed before."""
+    """Delete and return the rows missing from the report. If there are too many, only those missed before."""
     place = {"vpd": turn.vpd, "report": report.name, "number": turn.number}
     counts = (await connection.execute(_COUNT, place)).one()
     many = counts.missing > max(FEW, SHARE * counts.rows)
@@ -145,7 +148,7 @@ _HELD: Final = text(
     f"FROM ingest.reported r WHERE {_HERE} AND (r.user_idnumber, r.certification_idnumber, r.moment) = "
     "(t.user_idnumber, t.certification_idnumber, t.moment) LIMIT 1) h WHERE h.sent_by <> :number"
 )
-"""Row by row over the key: before the database has counted a new table, it would read all of it for each step."""
+"""Looks up row by row by key. Until a new table is analysed, the planner would scan it for every chunk."""
 
 _KEEP: Final = text(
     f"INSERT INTO ingest.reported AS r (vpd, report, {_NAMES}, digest, sent_by, seen_in, missed) "  # noqa: S608

@@ -1,6 +1,6 @@
-"""Sends the records again of a file that does not add up although nothing of it is on its way any more.
+"""Resends the records of a file that is incomplete although none of its messages are in flight.
 
-Somebody may have emptied or deleted a queue by hand, which no service can notice.
+An operator may have purged or deleted a queue, which no service can detect.
 """
 
 import time
@@ -16,16 +16,16 @@ from shared.messaging.topology import QUEUES
 JOB: Final = "stalled"
 
 PATIENCE: Final = 1800.0
-"""Seconds after its last record was sent for which a file is left alone."""
+"""Time since a file's last record was sent before it counts as stalled."""
 
 EVERY: Final = 60.0
-"""Seconds between two looks."""
+"""Time between checks."""
 
 log = structlog.get_logger(__name__)
 
 
 class Stalled:
-    """Looks for such files now and then."""
+    """Periodically checks for stalled files."""
 
     def __init__(self, work: Work, broker: Broker) -> None:
         self._work = work
@@ -33,14 +33,14 @@ class Stalled:
         self._looked = -EVERY
 
     async def run(self) -> int:
-        """Have stalled files sent again; return how many there were."""
+        """Restart stalled files and return their number."""
         if time.monotonic() - self._looked < EVERY:
             return 0
         self._looked = time.monotonic()
         async with self._work.reading() as connection:
             if not await turns.stalled(connection, PATIENCE):
                 return 0
-        if any([await self._broker.depth(queue.name) for queue in QUEUES]):  # consumers are slow or away
+        if any([await self._broker.depth(queue.name) for queue in QUEUES]):  # consumers are slow or unavailable
             return 0
         async with self._work.engine.begin() as connection:
             found = await turns.stalled(connection, PATIENCE)

@@ -1,4 +1,4 @@
-"""Reading a file in steps: records become messages, a stretch at a time."""
+"""Reads a file in chunks and converts its records to messages."""
 
 import itertools
 from dataclasses import dataclass, field
@@ -15,12 +15,12 @@ from shared.messaging.message import Message, Origin
 from shared.tracing.tracer import TRACER
 
 STEP_BYTES: Final = 1024 * 1024
-"""Bytes of a file after which a step ends although it has fewer records: what is in memory must stay small."""
+"""A chunk ends after this many bytes even if it has fewer records, to bound memory use."""
 
 
 @dataclass(slots=True)
 class Stretch:
-    """Records of a file that follow each other."""
+    """A run of consecutive records from a file."""
 
     after: Place
     records: int = 0
@@ -30,14 +30,14 @@ class Stretch:
     faulty: list[tuple[Message, RecordError]] = field(default_factory=list)
     """Messages that were not sent, because their record can never succeed."""
     rows: list[tuple[RowKey, Message]] = field(default_factory=list)
-    """Messages of a report's rows, before it is known which say anything new."""
+    """Messages for a report's rows, before unchanged ones are filtered out."""
     seen: list[RowKey] = field(default_factory=list)
-    """Rows of a report that are not sent, and are there."""
+    """Report rows that are present but not sent."""
     told: dict[RowKey, bytes] = field(default_factory=dict)
     """Digests of the rows of a report that are sent."""
 
     def add(self, step: "Stretch") -> None:
-        """Take in the stretch that follows this one; its messages are on the broker and no longer needed."""
+        """Append the following chunk, except its messages, which are already on the broker."""
         self.after = step.after
         self.records += step.records
         self.warned += step.warned
@@ -48,7 +48,7 @@ class Stretch:
 
 
 class StepReader:
-    """Reads a file's records as messages, some at a time, from where the last turn ended. Runs in a thread."""
+    """Reads a file's records as messages, chunk by chunk, from the last checkpoint. Runs in a thread."""
 
     def __init__(self, turn: Turn, source: Source, path: Path, timestamp: int) -> None:
         self._turn = turn

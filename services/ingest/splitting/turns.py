@@ -1,4 +1,4 @@
-"""The SQL of splitting: whose turn it is, how far a file was sent, and who may say so."""
+"""Queries for splitting: leases on files, round-robin order and checkpoints."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -14,19 +14,19 @@ from services.ingest.store import is_arrival
 from shared.esr.faults import FileCode
 
 BUNDLED: Final = 4
-"""How many times as many records of a file may be on their way when they travel in bundles: they take little work."""
+"""Multiplies the in-flight limit for bundled records, which are cheap to process."""
 
 RECENTLY: Final = 60.0
-"""Seconds for which a trust whose file had a turn is taken to have more to come: files of a night come one by one."""
+"""How long a trust counts as active after its file had a turn, because a night's files arrive one by one."""
 
 
 _ANEW: Final = {"offset": 0, "line": 0, "position": 0, "warnings": 0, "claimed_until": None, "last_turn": None}
-"""Of a file that is split from its beginning."""
+"""Column values that restart splitting from the beginning."""
 
 
 @dataclass(frozen=True, slots=True)
 class Turn:
-    """A file that is being split, and where to go on."""
+    """A lease on a file being split, and where to resume."""
 
     vpd: str
     name: str
@@ -38,26 +38,26 @@ class Turn:
     place: Place
     accounted: int
     claimed: datetime
-    """Tells this claim from a later one: who lost the claim must not write."""
+    """Fencing token that distinguishes this lease from later ones. A replica that lost its lease must not write."""
     others: bool = False
-    """Another trust's file is at work, or was a moment ago."""
+    """Another trust's file is in progress, or recently was."""
     bundled: bool = False
-    """Its records travel in bundles: nearly all are known."""
+    """Its records are sent in bundles, because nearly all are already known."""
 
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """How many records of a file may be on their way, sent but without a fate, when it has its turn."""
+    """The most records of a file that may be sent but without an outcome when it starts a turn."""
 
     alone: int
     among_others: int
-    """While another trust's file is at work, or was within the last ``RECENTLY`` seconds."""
+    """Applies while another trust's file is in progress, or was within ``RECENT_ACTIVITY_SECONDS``."""
 
 
 async def claim(connection: AsyncConnection, vpds: Sequence[str], seconds: float, limits: Limits) -> Turn | None:
-    """Take the file whose turn it is; nobody else splits it meanwhile, unless we show no sign of life.
+    """Lease the next file in round-robin order. No other replica splits it until the lease expires.
 
-    A file of which more records are on their way than the limits say is passed over.
+    A file with more records in flight than the limits allow is skipped.
     """
     row = (await connection.execute(_CLAIM, _wanted(vpds, limits) | {"seconds": seconds})).first()
     if row is None:
@@ -80,10 +80,10 @@ async def claim(connection: AsyncConnection, vpds: Sequence[str], seconds: float
 
 @dataclass(frozen=True, slots=True)
 class Kept:
-    """How far a file was sent: every record before ``place`` is confirmed on the broker.
+    """Splitting progress: the broker has confirmed every record before ``offset``.
 
-    ``warned``: how many records were sent since the last place although something about them is odd. ``seconds``: the
-    claim is kept for so long; None: it is given up.
+    ``warned`` counts records sent with warnings since the last checkpoint. ``seconds`` extends the lease; None releases
+    it.
     """
 
     place: Place
@@ -93,9 +93,9 @@ class Kept:
 
 
 async def keep_place(connection: AsyncConnection, turn: Turn, kept: Kept) -> int | None:
-    """Note how far a file was sent; return how many of its records have a fate.
+    """Store a checkpoint and return how many of the file's records have an outcome.
 
-    None: the claim had run out and another replica has taken the file; then nothing is noted.
+    Returns None, storing nothing, if the lease has expired and another replica has taken the file.
     """
     place = kept.place
     row = await connection.execute(
@@ -117,36 +117,36 @@ async def keep_place(connection: AsyncConnection, turn: Turn, kept: Kept) -> int
 
 
 async def give_up(connection: AsyncConnection, turn: Turn) -> None:
-    """Let others have the file at once, from where it was noted last."""
+    """Release the lease, so that another replica can resume from the last checkpoint at once."""
     mine = is_arrival(turn.vpd, turn.name, turn.sha256) & (FILES.c.last_turn == turn.claimed)
     await connection.execute(update(FILES).where(mine).values(claimed_until=None))
 
 
 async def check_again(connection: AsyncConnection, turn: Turn) -> None:
-    """Have a file checked anew that cannot be read as it was when it was let in, and split from its beginning."""
+    """Revalidate and restart a file that can no longer be read as it was at admission."""
     mine = is_arrival(turn.vpd, turn.name, turn.sha256) & FILES.c.status.in_(("ready", "splitting"))
     await connection.execute(update(FILES).where(mine).values(_ANEW | {"status": "received", "code": "", "reason": ""}))
 
 
 @dataclass(frozen=True, slots=True)
 class Others:
-    """What there is besides a file: any other that could have its turn now; another trust's at work, or just now."""
+    """Whether another file is ready for a turn, and whether another trust is or was recently active."""
 
     wait: bool
     at_work: bool
 
 
 async def others(connection: AsyncConnection, turn: Turn, vpds: Sequence[str], limits: Limits) -> Others:
-    """Tell what there is besides a file that is being split."""
+    """Return the contention for a file that is being split."""
     row = (await connection.execute(_OTHERS, _wanted(vpds, limits) | {"of": turn.vpd, "name": turn.name})).one()
     return Others(row.wait, row.at_work)
 
 
 async def start_over(connection: AsyncConnection, vpd: str = "", name: str = "") -> None:
-    """Split files again that are not accounted for: all, those of a trust, or one. Their records may be lost.
+    """Restart splitting of unaccounted files (all, a trust's, or one), because their records may be lost.
 
-    A replica that is splitting one just now loses its claim, and notes no more. The records of one that is named travel
-    by themselves from now on: what was lost may have been a bundle, and might be lost again.
+    A replica splitting one of them loses its lease. A file restarted by name is no longer bundled, since the lost
+    message may have been a bundle and could be lost again.
     """
     alone = {"bundled": False} if name else {}
     await connection.execute(
@@ -158,9 +158,9 @@ async def start_over(connection: AsyncConnection, vpd: str = "", name: str = "")
 
 
 async def stalled(connection: AsyncConnection, seconds: float) -> list[tuple[str, str]]:
-    """Return trust and name of files that had their last turn so long ago, and are not accounted for.
+    """Return the trust and name of unaccounted files whose last turn was over ``seconds`` ago.
 
-    One that is half sent is among them when it has no more turns: until what was sent has fates, there is no room.
+    This includes a partly sent file that gets no more turns because its in-flight records have no outcomes.
     """
     long_ago = func.now() - timedelta(seconds=seconds)
     free = FILES.c.claimed_until.is_(None) | (FILES.c.claimed_until < func.now())
@@ -197,8 +197,7 @@ _MAY: Final = (
     f"* CASE WHEN f.bundled THEN {BUNDLED} ELSE 1 END"
 )
 
-# Materialized: within a join the planner may ask the inner query once for each row, and each time it finds another
-# file, because the one before is locked by then.
+# Materialized because, inside a join, the planner may rerun the subquery for each row and lock another file each time.
 _CLAIM: Final = text(
     f"WITH n AS MATERIALIZED (SELECT vpd, name, sha256, others FROM {_MAY} "
     "ORDER BY last_turn NULLS FIRST, vpd, name LIMIT 1 FOR UPDATE OF f SKIP LOCKED) "

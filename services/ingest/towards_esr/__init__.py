@@ -1,1 +1,1 @@
-"""What ESR is told of its files, and asked for."""
+"""Files sent to ESR about its feed: confirmations and requests for a full file."""

@@ -1,7 +1,7 @@
-"""Tells ESR what became of each file: a confirmation (CTC) for every file taken, refused or repeated.
+"""Sends ESR a confirmation (CTC) for every file accepted, refused or repeated.
 
-A confirmation is written whole beside the archive, noted with its number, and only then put into ``to-esr``; so
-numbers have no gaps and a confirmation that was begun is delivered byte for byte, whenever the process died.
+A confirmation is staged in the archive, recorded with its number, and only then copied to ``to-esr``. Numbers therefore
+have no gaps, and after a crash the same bytes are delivered.
 """
 
 import asyncio
@@ -41,7 +41,7 @@ log = structlog.get_logger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Summary:
-    """The CFH record: what is said of a file as a whole."""
+    """The CFH record, which summarises a whole file."""
 
     status: str
     read: int = 0
@@ -78,9 +78,9 @@ class Answers:
         archived: Callable[[str, str], Path],
         patience: float = 0.0,
     ) -> None:
-        """``patience``: seconds for which a file is not answered while lines of it wait for news of a person.
+        """``grace_seconds`` delays a file's confirmation while it has lines parked for an unknown person.
 
-        The same file may have brought them, and another service is about to hear of it.
+        The same file may contain that person, and another service may be about to process them.
         """
         self._patience = patience
         self._first_seen: dict[tuple[str, str], float] = {}
@@ -90,7 +90,7 @@ class Answers:
         self._archived = archived
 
     async def run(self) -> int:
-        """Answer what has not been answered; return how many confirmations were written or delivered."""
+        """Confirm pending files. Return the number of confirmations written or delivered."""
         async with self._work.reading() as connection:
             waiting = await store.unanswered(connection, sorted(self._profiles))
         written = 0
@@ -100,10 +100,10 @@ class Answers:
                 continue
             try:
                 written += await self._answer(row)
-            except FileNotFoundError:  # the bytes of the file are looked for elsewhere
+            except FileNotFoundError:  # archive recovery handles it
                 continue
             except (OSError, StorageUnavailableError, FileRefusedError) as error:
-                # The disk is full, its bytes cannot be read, or what we wrote is against the contract. Others go on.
+                # The disk is full, the file is unreadable, or our output is invalid. Continue with the others.
                 log.warning("file cannot be answered", vpd=row.vpd, file=row.name, error=type(error).__name__)
                 failed = error
         written += await self._deliver()
@@ -173,7 +173,7 @@ class Answers:
         unit.emit(said, name)
 
     async def _last(self, unit: Unit, profile: Profile, kind: Kind, vpd: str) -> AnyRow | None:
-        """Return the last confirmation, also where a database that was restored from a backup has forgotten it."""
+        """Return the last confirmation, including one that a database restored from a backup lacks."""
         left = await asyncio.to_thread(last_departure, self._files / vpd, profile, kind.code)
         last = await store.last(unit.connection, vpd)
         if left is None or left.number <= (last.number if last else 0):
@@ -185,7 +185,7 @@ class Answers:
     async def _say(
         self, unit: Unit, profile: Profile, kind: Kind, row: AnyRow, *, repeat: bool
     ) -> tuple[Summary, Iterator[tuple[Verdict, dict[str, str]]]]:
-        """Return what is said of the file, and of its records."""
+        """Return the file's summary and the details of its records."""
         if row.status in _FAILED:  # however often it came
             return Summary("FAIL", kind="ERROR", code=row.code, text=row.reason), iter(())
         if repeat:
@@ -213,7 +213,7 @@ class Answers:
         return summary, told(detail)
 
     async def _deliver(self) -> int:
-        """Put written confirmations into the folders ESR collects from. A trust whose folder is shut stops no other."""
+        """Copy staged confirmations to the folders ESR collects from. One blocked folder does not stop the others."""
         async with self._work.reading() as connection:
             ready = await store.undelivered(connection, sorted(self._profiles))
         delivered = 0
@@ -223,7 +223,7 @@ class Answers:
                 continue
             try:
                 await asyncio.to_thread(self._put, row)
-            except FileNotFoundError:  # the archive was lost before it left: it is written again, under its number
+            except FileNotFoundError:  # the archive lost it before delivery; rewrite it with the same number
                 async with self._work.engine.begin() as connection:
                     await store.take_back(connection, row)
                 log.warning("confirmation is written again", vpd=row.vpd, file=row.name)
@@ -245,7 +245,7 @@ class Answers:
         note_departure(trust, kind, Departed(row.name, row.number, row.current_run))
 
     def _staged(self, vpd: str, name: str) -> Path:
-        """Return where a confirmation lies from before it is noted until its retention ends."""
+        """Return the path where a confirmation is staged and then retained."""
         return self._archived(vpd, "").parent / "answers" / name
 
 
@@ -254,9 +254,9 @@ def _count(told: Iterator[tuple[Verdict, dict[str, str]]]) -> Counter[str]:
 
 
 def answering_kind(profile: Profile, kind: str) -> Kind | None:
-    """Return the kind of file that answers files of a kind; None when nobody expects an answer.
+    """Return the kind of file that confirms files of ``kind``, or None if no confirmation is expected.
 
-    A file whose name tells no kind is answered like the feed's, where the profile has one answer only.
+    A file of unknown kind is confirmed like the feed, if the profile has only one kind of confirmation.
     """
     known = profile.kinds.get(kind)
     if known is not None:

@@ -1,6 +1,6 @@
-"""What a confirmation says of the records of a file: which failed, which were taken with a warning, and why.
+"""Builds the record details of a confirmation: which records failed or had warnings, and why.
 
-No I/O here: records come from whoever reads the archived file, fates and codes from whoever keeps them.
+No I/O. The caller supplies the archived records, their outcomes and their error codes.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -30,7 +30,7 @@ _MEANINGS: Final = {str(code): code.meaning for kind in (RecordCode, MessageCode
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """What is said of one record. ``kind`` is ERROR, WARNING or empty."""
+    """The result reported for one record. ``kind`` is ERROR, WARNING or empty."""
 
     failed: bool
     kind: str = ""
@@ -39,7 +39,7 @@ class Verdict:
 
 
 def verdict(record: Record, fate: Fate, code: str) -> Verdict:
-    """Return what became of a record. ``code``: why its owner gave it up, empty when it did not say."""
+    """Return a record's result. ``code`` is why it was dead-lettered, or empty if unknown."""
     errors = [fault for fault in record.faults if not fault.warning]
     if fate is Fate.DEAD_LETTERED:
         return _failed(errors[0]) if errors and not code else _given_up(code)
@@ -68,10 +68,10 @@ def details(
     codes: Mapping[int, str],
     detail: Detail,
 ) -> Iterator[tuple[Verdict, dict[str, str]]]:
-    """Yield the verdict and the CFD record of each record that is to be told of, in file order.
+    """Yield the result and the CFD columns of each record to report, in file order.
 
-    ``fate_of`` takes a line number. Failures are told always, warnings unless ``file_only``, the rest only with
-    ``every_record``.
+    ``outcome_of`` takes a line number. ``file_only`` yields nothing, ``exceptions_only`` yields failures and warnings,
+    and ``every_record`` yields all.
     """
     if detail == "file_only":
         return
@@ -98,7 +98,7 @@ def _columns(profile: Profile, record: Record, said: Verdict) -> dict[str, str]:
 
 
 def writable(profile: Profile, value: str) -> str:
-    """Return a text with every character replaced that no file of the profile could carry."""
+    """Replace every character that the profile's files cannot contain."""
     barred = f"\0\r\n\ufffd{profile.delimiter}"
     kept = "".join("?" if one in barred or "\x7f" < one < "\xa0" else one for one in value)  # controls, too
     return kept.encode(profile.encoding, "replace").decode(profile.encoding).strip()

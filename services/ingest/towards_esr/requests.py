@@ -1,4 +1,4 @@
-"""Asks ESR for a full file: a request (CSR, GDR) timed so that it leaves neither gap nor overlap."""
+"""Requests a full file from ESR (CSR, GDR), timed to leave neither a gap nor an overlap."""
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime
@@ -28,7 +28,7 @@ log = structlog.get_logger(__name__)
 
 
 class FileActionError(DecisionError):
-    """What an operator asked for cannot be done with this file."""
+    """The requested action is not possible for this file."""
 
     code = "FILE_ACTION"
 
@@ -42,9 +42,9 @@ class Requests:
         self._files = files
 
     async def ask(self, vpd: str, who: str, why: str) -> dict[str, Any]:
-        """Note a request for a full file and return it; asking twice for the same moment is asking once.
+        """Record a request for a full file and return it. Idempotent for the same snapshot time.
 
-        Raises FileActionError when the trust's profile has no request.
+        Raises FileActionError if the trust's profile has no request file.
         """
         profile = self._profiles.get(vpd)
         kind = request_kind(profile) if profile else None
@@ -66,14 +66,14 @@ class Requests:
         return {"vpd": vpd, "file": name, "as_at": as_at.isoformat()}
 
     async def on_break(self, vpd: str) -> None:
-        """Ask for a full file where the profile says so as soon as windows do not meet; else an operator decides."""
+        """Request a full file after a gap between windows, if the profile says to. Otherwise an operator decides."""
         if self._profiles[vpd].control.window.on_break == "hold_and_request_full":
             await self.ask(vpd, "ingest", "a file's window does not begin where the last one ended (F008)")
 
     async def deliver(self) -> int:
-        """Put noted requests into the folders ESR collects from; return how many.
+        """Deliver recorded requests to the folders ESR collects from, and return their number.
 
-        Raises what kept one back, once the others are there.
+        Raises the first failure after delivering the others.
         """
         async with self._work.reading() as connection:
             ready = await _undelivered(connection, sorted(self._profiles))
@@ -115,7 +115,7 @@ class Requests:
 
 
 def request_kind(profile: Profile) -> Kind | None:
-    """Return the kind of file that asks for a full file; None when the profile has none."""
+    """Return the kind of file that requests a full file, or None if the profile has none."""
     return next((one for one in profile.kinds.values() if one.mode == "request" and one.flow == "lms_to_esr"), None)
 
 
@@ -136,7 +136,7 @@ async def listing(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]
 
 
 async def _last_window_end(connection: AsyncConnection, vpd: str) -> datetime | None:
-    """Return where the newest window known ends, of files applied or waiting."""
+    """Return the end of the newest window among applied and waiting files."""
     query = select(func.max(FILES.c.current_run)).where(
         FILES.c.vpd == vpd, FILES.c.stream == FEED, FILES.c.status != "quarantined"
     )

@@ -1,4 +1,4 @@
-"""The SQL of confirmations: which files their senders have not heard of, and what was written to them."""
+"""Queries for confirmations: files not yet confirmed, and the confirmations written."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -22,7 +22,7 @@ AnyRow = Row[*tuple[Any, ...]]
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """A confirmation: its place in the count, the file it answers, what it says of it. Times are naive and local."""
+    """A confirmation: its sequence number, the file it confirms and the status. Times are naive and local."""
 
     vpd: str
     number: int
@@ -34,13 +34,13 @@ class Answer:
 
 
 async def unanswered(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[AnyRow]:
-    """Return files whose senders have not been told yet what became of them, the oldest first."""
+    """Return the files that have not been confirmed to their sender, oldest first."""
     query = select(FILES).where(text(UNANSWERED), one_of(FILES.c.vpd, vpds))
     return (await connection.execute(query.order_by(FILES.c.received_at, FILES.c.number).limit(BATCH))).all()
 
 
 async def lock(connection: AsyncConnection, row: AnyRow) -> AnyRow | None:
-    """Let replicas answer a trust's files one after the other; None when another one has answered this file."""
+    """Serialise a trust's confirmations across replicas. Return None if another has confirmed this file."""
     await locks.lock_for_transaction(connection, locks.make_answers_key(row.vpd))
     query = select(FILES).where(is_arrival(row.vpd, row.name, row.sha256), text(UNANSWERED))
     return (await connection.execute(query)).first()
@@ -53,7 +53,7 @@ async def last(connection: AsyncConnection, vpd: str) -> AnyRow | None:
 
 
 async def keep(connection: AsyncConnection, answer: Answer) -> None:
-    """Note a confirmation that is to be delivered."""
+    """Record a confirmation that is to be delivered."""
     await connection.execute(
         insert(ANSWERS).values(
             vpd=answer.vpd,
@@ -68,7 +68,7 @@ async def keep(connection: AsyncConnection, answer: Answer) -> None:
 
 
 async def add_forgotten(connection: AsyncConnection, vpd: str, left: Departed, moment: datetime) -> None:
-    """Keep a confirmation that was delivered and that the database has forgotten; what it answered is not known."""
+    """Record a delivered confirmation that is missing from the database. The file it confirmed is unknown."""
     await connection.execute(
         insert(ANSWERS).values(
             vpd=vpd,
@@ -84,13 +84,13 @@ async def add_forgotten(connection: AsyncConnection, vpd: str, left: Departed, m
 
 
 async def mark_answered(connection: AsyncConnection, row: AnyRow, *, repeat: bool) -> None:
-    """Note that a file's sender is told, of its fate or (``repeat``) that it came again."""
+    """Record that a file, or with ``repeat`` a repeat of it, has been confirmed."""
     values = {"repeats_answered": row.repeats_answered + 1} if repeat else {"answered": True}
     await connection.execute(update(FILES).where(is_arrival(row.vpd, row.name, row.sha256)).values(values))
 
 
 async def mark_nobody_waits(connection: AsyncConnection, row: AnyRow) -> None:
-    """Note that a file is of a kind that nobody expects an answer to."""
+    """Record that a file is of a kind that needs no confirmation."""
     await connection.execute(
         update(FILES)
         .where(is_arrival(row.vpd, row.name, row.sha256))
@@ -106,7 +106,7 @@ async def undelivered(connection: AsyncConnection, vpds: Sequence[str]) -> Seque
 
 
 async def mark_delivered(connection: AsyncConnection, row: AnyRow, moment: datetime) -> bool:
-    """Note a delivery; return False when it was noted before."""
+    """Record a delivery. Return False if it was already recorded."""
     done = await connection.execute(
         update(ANSWERS)
         .where(ANSWERS.c.vpd == row.vpd, ANSWERS.c.number == row.number, ANSWERS.c.delivered_at.is_(None))
@@ -116,7 +116,7 @@ async def mark_delivered(connection: AsyncConnection, row: AnyRow, moment: datet
 
 
 async def take_back(connection: AsyncConnection, row: AnyRow) -> None:
-    """Forget a confirmation that cannot be delivered, and those after it that were not: they are written again."""
+    """Delete an undeliverable confirmation and all later undelivered ones, so that they are rewritten."""
     mine = (ANSWERS.c.vpd == row.vpd) & (ANSWERS.c.number >= row.number) & ANSWERS.c.delivered_at.is_(None)
     gone = (await connection.execute(delete(ANSWERS).where(mine).returning(ANSWERS))).all()
     for one in gone:
@@ -126,19 +126,19 @@ async def take_back(connection: AsyncConnection, row: AnyRow) -> None:
 
 
 async def codes(connection: AsyncConnection, vpd: str, file: str) -> dict[int, str]:
-    """Return why owners of lines gave them up, by line."""
+    """Return the error codes of a file's dead-lettered lines, by line."""
     query = select(LINE_CODES.c.line, LINE_CODES.c.code).where(LINE_CODES.c.vpd == vpd, LINE_CODES.c.file == file)
     return {row.line: row.code for row in await connection.execute(query)}
 
 
 async def code(connection: AsyncConnection, vpd: str, file: str, line: int) -> str:
-    """Return why a line's owner gave it up; empty where that is not known."""
+    """Return a dead-lettered line's error code, or an empty string if it is unknown."""
     mine = (LINE_CODES.c.vpd == vpd) & (LINE_CODES.c.file == file) & (LINE_CODES.c.line == line)
     return await connection.scalar(select(LINE_CODES.c.code).where(mine)) or ""
 
 
 async def keep_codes(connection: AsyncConnection, said: Sequence[tuple[str, str, int, str]]) -> None:
-    """Keep why owners gave lines up: (trust, file, line, code)."""
+    """Store the error codes of dead-lettered lines: (trust, file, line, code)."""
     rows = sorted({(vpd, file, line): code for vpd, file, line, code in said}.items())
     if rows:
         await connection.execute(
@@ -153,7 +153,7 @@ async def keep_codes(connection: AsyncConnection, said: Sequence[tuple[str, str,
 
 
 async def of_file(connection: AsyncConnection, vpd: str, file: str) -> list[dict[str, Any]]:
-    """Return the confirmations written of a file, the oldest first."""
+    """Return a file's confirmations, oldest first."""
     delivered = cast(ANSWERS.c.delivered_at, Text)
     query = (
         select(ANSWERS.c.name, ANSWERS.c.status, func.coalesce(delivered, "").label("delivered_at"))

@@ -1,1 +1,1 @@
-"""Accounts in the LMS: whose they are, what they should be, and bringing them there."""
+"""LMS accounts: matching them to people and syncing them to their desired state."""

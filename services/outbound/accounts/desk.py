@@ -1,4 +1,4 @@
-"""What operators do about accounts: say whose account is whose, and let held suspensions go."""
+"""Operator commands for accounts: decide matches, and release or refuse held suspensions."""
 
 from dataclasses import replace
 from typing import Any, Final, Literal, get_args
@@ -26,18 +26,18 @@ _HIDDEN: Final = "***"
 
 
 class AccountDesk:
-    """Carries out and writes down what an operator decided."""
+    """Carries out and audits an operator's decisions."""
 
     def __init__(self, work: Work, who: str) -> None:
         self._work = work
         self._who = who
 
     async def decide(self, vpd: str, person_id: str, verdict: Verdict, why: str, lms_id: str = "") -> dict[str, Any]:
-        """Say whose account a person's is.
+        """Decide which account belongs to a person.
 
-        ``link``: the candidate ``lms_id`` is theirs. ``new``: none is, they get one of their own. ``undo``: the account
-        that was linked is not theirs; it gets its former idnumber back, and the question is open again. Raises
-        DecisionError for what cannot be decided so.
+        ``link``: the candidate ``lms_id`` is theirs. ``new``: none is, so they get a new one. ``undo``: the linked
+        account is not theirs, so it gets its former idnumber back and the match is reopened. Raises DecisionError if
+        the decision is not possible.
         """
         async with self._work.unit() as unit:
             on_record = (await matches.held(unit.connection, vpd, [person_id])).get(person_id)
@@ -52,7 +52,7 @@ class AccountDesk:
             await matches.change(unit.connection, vpd, changed, now)
             state = "asked" if verdict == "undo" else changed.state
             if verdict == "new" and on_record.reason in TAKEN.values():
-                state = "own"  # the name or the address that was wanted is somebody else's
+                state = "own"  # the desired user name or e-mail address belongs to someone else
             forget = verdict == "undo" or on_record.reason == "account-gone"
             await matches.set_account(unit.connection, vpd, person_id, state, forget=forget)
             decision = Decision(person_id, verdict, self._who, why, {"lms_id": lms_id or on_record.lms_id})
@@ -65,14 +65,14 @@ class AccountDesk:
         return {"person_id": person_id, "decision": verdict, "state": changed.state}
 
     async def release(self, vpd: str, expected: int, why: str) -> dict[str, Any]:
-        """Let the suspensions that wait now go. Raises DecisionError when they are not ``expected`` many any more."""
+        """Release the held suspensions. Raises DecisionError if their number is no longer ``expected``."""
         async with self._work.unit() as unit:
             day = self._work.clock.today()
             released = await guard.release(unit, vpd, day, expected=expected, who=self._who, why=why)
         return {"released": released}
 
     async def refuse(self, vpd: str, expected: int, why: str) -> dict[str, Any]:
-        """Write down that the suspensions that wait now are not to go; they stay held. Raises DecisionError."""
+        """Record that the held suspensions must stay held. Raises DecisionError."""
         async with self._work.unit() as unit:
             day = self._work.clock.today()
             await guard.refuse(unit, vpd, day, expected=expected, who=self._who, why=why)
@@ -96,9 +96,9 @@ def _changed(row: Held, verdict: Verdict, lms_id: str) -> Held:
 
 
 async def open_matches(connection: AsyncConnection, vpd: str, *, reveal: bool) -> list[dict[str, Any]]:
-    """Return what waits for an operator: each person with the accounts in question.
+    """Return the matches waiting for an operator, each with its candidate accounts.
 
-    Personal values are hidden unless ``reveal``; whether they agree with the person's is told always.
+    Personal values are masked unless ``reveal``. Whether they agree with the person's is always shown.
     """
     asked = await matches.by_state(connection, vpd, "asked", LISTED)
     query = select(ACCOUNTS.c.person_id, ACCOUNTS.c.person).where(
@@ -132,10 +132,10 @@ async def decisions(
     after: int = 0,
     limit: int = LISTED,
 ) -> list[dict[str, Any]]:
-    """Return a page of what was decided, newest first; about one person (or ``suspensions``), or about all.
+    """Return a page of decisions, newest first, for one person, for ``suspensions``, or for all.
 
-    ``accounts``: only whose account is whose. The next page is after the last one's ``number``. ``stands``: it says
-    whose account is whose, and nothing else was decided of that person since.
+    ``accounts`` selects only match decisions. The cursor is the last ``number``. ``stands`` marks a person's latest
+    match decision.
     """
     newer = DECISIONS.alias()
     same = (newer.c.vpd == DECISIONS.c.vpd) & (newer.c.subject == DECISIONS.c.subject)
@@ -163,7 +163,7 @@ async def decisions(
 
 
 async def guards(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
-    """Return the days on which suspensions were held, newest first; ``waiting``: how many of them wait still."""
+    """Return the days on which suspensions were held, newest first. ``waiting`` counts those still held."""
     query = select(GUARDS).where(GUARDS.c.vpd == vpd).order_by(GUARDS.c.day.desc()).limit(LISTED)
     rows = (await connection.execute(query)).all()
     held = await guard.still_held(connection, vpd)
@@ -182,7 +182,7 @@ async def guards(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
 
 
 async def account(connection: AsyncConnection, vpd: str, person_id: str) -> dict[str, Any] | None:
-    """Return how a person's account stands: keys, states and codes, no personal values."""
+    """Return an account's status as keys, states and codes, without personal values."""
     found = await connection.execute(_ACCOUNT, {"vpd": vpd, "person_id": person_id})
     row = found.mappings().one_or_none()
     return None if row is None else _told(row)
@@ -191,9 +191,9 @@ async def account(connection: AsyncConnection, vpd: str, person_id: str) -> dict
 async def waiting(
     connection: AsyncConnection, vpd: str, after: str = "", limit: int = LISTED, *, warnings: bool = False
 ) -> list[dict[str, Any]]:
-    """Return people whose account is not made, or was refused, by person ID: as ``account`` tells of each.
+    """Return the status of accounts that are not created or were refused, by person ID.
 
-    With ``warnings``, return instead those whose open account has a substituted value.
+    With ``warnings``, return instead the active accounts that have a substituted value.
     """
     rows = await connection.execute(
         _WITH_WARNINGS if warnings else _WAITING, {"vpd": vpd, "after": after, "limit": limit}

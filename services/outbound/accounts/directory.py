@@ -44,10 +44,10 @@ _INCOMPLETE: Final = {
 
 
 class Directory:
-    """A trust's directory. ``password`` reads the secret anew each time it is needed."""
+    """A trust's LDAP directory. ``password`` rereads the secret each time it is needed."""
 
     def __init__(self, settings: DirectorySettings, password: Callable[[], str]) -> None:
-        """Raises ConfigurationError for an address that is none, or a file without certificates."""
+        """Raises ConfigurationError for an invalid URL, or a CA file without certificates."""
         self._settings = settings
         self._password = password
         address = urlsplit(settings.url)
@@ -59,7 +59,7 @@ class Directory:
         _Tls(settings.ca_file)  # an unusable file is refused at once
 
     async def names(self, employee_numbers: Sequence[str]) -> dict[str, str]:
-        """Return user names by employee number; numbers that are unknown there, or held twice, are missing.
+        """Return user names by employee number, omitting unknown or duplicated numbers.
 
         Raises DirectoryUnavailableError.
         """
@@ -74,7 +74,7 @@ class Directory:
                 for first in range(0, len(numbers), ASKED_AT_ONCE):
                     self._collect(connection, numbers[first : first + ASKED_AT_ONCE], found)
         except (LDAPException, OSError) as error:
-            # The library's own words may repeat what was searched for.
+            # The library's error text may contain the search values.
             cause = tls.failure or error
             finding = UNTRUSTED_FINDING if find_verification_error(cause) else ""
             message = f"the directory did not answer ({describe_failure(cause)})"
@@ -167,7 +167,7 @@ class _Tls(ldap3.Tls):
             raise
 
     def _context(self) -> ssl.SSLContext:
-        """Read the file anew: certificates are replaced while services run."""
+        """Reload the CA file, because certificates are replaced while services run."""
         return get_shared_ssl_context() if self._ca_file is None else create_ssl_context(self._ca_file)
 
 

@@ -1,7 +1,7 @@
-"""The SQL of the difference for accounts: what has to be done, and what the LMS made of it.
+"""Queries for accounts that differ from their desired state, and for recording the results.
 
-Nothing is due before the file it rests on is wholly accounted for, and nothing whose outcome is unknown before it can
-be looked up.
+Nothing is pending until its source file is fully accounted for. An operation with an unknown outcome waits until the
+outcome can be looked up.
 """
 
 from collections.abc import Mapping, Sequence
@@ -21,12 +21,12 @@ CLOSING: Final = (
     "{row}.closes_on <= :day AND {row}.seen IS NOT NULL AND NOT (CAST({row}.seen->>'suspended' AS boolean)) "
     "AND NOT {row}.released"
 )
-"""Whether an account is to be closed, and nobody has released that."""
+"""SQL condition: the account is due to be suspended and that has not been released."""
 
 
 @dataclass(frozen=True, slots=True)
 class AccountRow:
-    """A person as last told, and their account as last accepted."""
+    """A person's latest state, and their account as last accepted by the LMS."""
 
     person_id: str
     revision: int
@@ -36,26 +36,26 @@ class AccountRow:
     directory_name: str = ""
     closes_on: date | None = None
     closed_on: date | None = None
-    """When the bridge closed the account last, or found it closed when it was to be."""
+    """When the bridge last suspended the account, or found it already suspended when due."""
     refused: str = ""
     """The code of the last refusal."""
     stream: str = ""
     file_no: int = 0
-    """With ``stream``: the file that the person was last told of under."""
+    """With ``stream``, the file that the person's latest event came from."""
 
     @property
     def closed_by_others(self) -> bool:
-        """Whether somebody in the LMS had closed the account before it was linked to the person."""
+        """Whether the account was suspended in the LMS before it was linked to the person."""
         return self.matched == "linked" and self.closed_on is None and self.seen is not None and self.seen.suspended
 
 
 @dataclass(frozen=True, slots=True)
 class Noted:
-    """What became of one account. ``done``: no step follows. None leaves a column as it is.
+    """The result of processing one account. A value of None leaves its column unchanged.
 
-    ``account``: as it now is. ``refused``: the LMS's code. ``not_before``: its outcome is unknown.
-    ``look_on``: business day on which to look again. ``released``: no guard is to hold its closing.
-    ``warnings``: codes of the values that were substituted, separated by blanks.
+    ``account``: its new state. ``done``: no further step follows. ``refused``: the LMS's code. ``not_before``: set if
+    the outcome is unknown. ``look_on``: the business day to check again. ``released``: the guard must not hold its
+    suspension. ``warnings``: space-separated codes of substituted values.
     """
 
     person_id: str
@@ -74,9 +74,9 @@ class Noted:
 
 @dataclass(frozen=True, slots=True)
 class Asked:
-    """What is known of a trust that may have something to do. ``jobs``: its LMS is told who works where.
+    """Parameters for finding a trust's pending work. ``jobs``: job assignments are sent to its LMS.
 
-    ``held``: a guard held its suspensions today when they were looked at last, so that no further ones would go.
+    ``held``: at today's last check the guard held its suspensions, so no more would be sent.
     """
 
     jobs: bool
@@ -84,7 +84,7 @@ class Asked:
 
 
 async def trusts(connection: AsyncConnection, asked: Mapping[str, Asked], day: date, now: datetime) -> set[str]:
-    """Return those of the trusts for whose LMS there may be something to do."""
+    """Return the trusts whose LMS may have pending work."""
     said = {"jobs": [one.jobs for one in asked.values()], "held": [one.held for one in asked.values()]}
     return set(await connection.scalars(_TRUSTS, {"vpds": list(asked), "day": day, "now": now} | said))
 
@@ -92,7 +92,7 @@ async def trusts(connection: AsyncConnection, asked: Mapping[str, Asked], day: d
 async def accounts(
     connection: AsyncConnection, vpd: str, day: date, now: datetime, rows: int, *, closing_held: bool
 ) -> list[AccountRow]:
-    """Return accounts that may not be as they should be; those to be closed not while a guard holds them."""
+    """Return accounts that may be out of date, excluding suspensions while the guard holds them."""
     found = await connection.execute(_DIRTY, {"vpd": vpd, "day": day, "now": now, "rows": rows, "held": closing_held})
     return [
         AccountRow(
@@ -119,7 +119,7 @@ async def last_seen(connection: AsyncConnection, vpd: str, idnumber: str) -> Acc
 
 
 async def note_accounts(connection: AsyncConnection, vpd: str, noted: Sequence[Noted]) -> None:
-    """Write down what became of accounts."""
+    """Store the results of processing accounts."""
     if not noted:
         return
     ordered = sorted(noted, key=lambda one: one.person_id)
@@ -144,9 +144,9 @@ async def note_accounts(connection: AsyncConnection, vpd: str, noted: Sequence[N
 
 
 async def look_for(connection: AsyncConnection, vpd: str, day: date, owners: Sequence[str]) -> None:
-    """Have accounts looked for from a business ``day`` on that the LMS did not find.
+    """Schedule a search, from business ``day``, for accounts that the LMS did not find.
 
-    Somebody may have changed their idnumbers, or an import has yet to make them.
+    Their idnumbers may have been changed, or an import may not have created them yet.
     """
     if owners:
         await connection.execute(_LOOKED_FOR, {"vpd": vpd, "day": day, "owners": sorted(set(owners))})
@@ -194,9 +194,12 @@ OR COALESCE((SELECT min(d.file_no) FROM outbound.deliveries d
         AND COALESCE(d.content->>'achieved_on', '') <= to_char(CAST(:day AS date), 'YYYY-MM-DD')
         AND (a.seen IS NOT NULL OR a.person->>'same_as' <> '') AND {GATE.format(row="d")} ORDER BY d.file_no LIMIT 1)
 """)
-"""While a file comes in, all that it brings is dirty and waits for it. The oldest of it is found by an index, and where
-even that has to wait, the rest is not read: this is asked after every batch of events. Not by EXISTS: where a table has
-just grown from nothing, a planner would rather read the rows of all trusts once than those of one when it is asked."""
+"""Runs after every batch of events, so it must be cheap.
+
+While a file is arriving, all its rows are dirty and blocked. An index finds the oldest, and if that is blocked the rest
+are not read. EXISTS is avoided because, on a table that has just grown from empty, the planner would scan all trusts'
+rows.
+"""
 
 _NOTE: Final = text("""
 UPDATE outbound.accounts a SET seen = COALESCE(CAST(t.seen AS jsonb), a.seen),

@@ -1,7 +1,7 @@
-"""The guard on suspensions: more than a trust's share in one day waits for an operator.
+"""The suspension guard: suspensions beyond a trust's daily limit are held for an operator.
 
-A person list that came in half, or a restriction set wrongly, would close the accounts of a hospital overnight; each of
-these has happened to somebody. Everything else of the trust goes on meanwhile.
+A truncated person list or a wrong restriction would otherwise suspend a whole hospital's accounts overnight. The
+trust's other work continues meanwhile.
 """
 
 from dataclasses import dataclass
@@ -24,7 +24,7 @@ SUBJECT: Final = "suspensions"
 
 @dataclass(frozen=True, slots=True)
 class Suspensions:
-    """How many accounts wait to be closed, were closed today without a release, and are open."""
+    """The numbers of accounts waiting to be suspended, suspended today without a release, and active."""
 
     waiting: int
     today: int
@@ -37,12 +37,12 @@ def holds(count: Suspensions, policy: AccountPolicy) -> bool:
 
 
 def allowed(count: Suspensions, policy: AccountPolicy) -> int:
-    """Return how many suspensions in a day go by themselves."""
+    """Return how many suspensions a day are allowed without an operator."""
     return max(policy.max_suspensions_always, int(count.open * policy.max_suspensions_percent / 100))
 
 
 async def count(connection: AsyncConnection, vpd: str, day: date, *, whole: bool = False) -> Suspensions:
-    """Count a trust's suspensions; nothing is counted over all accounts while none waits, unless ``whole``."""
+    """Count a trust's suspensions. The full scan is skipped if none are waiting, unless ``force``."""
     waiting = int(await connection.scalar(_WAITING, {"vpd": vpd, "day": day}) or 0)
     if not waiting and not whole:
         return Suspensions(0, 0, 0)
@@ -53,9 +53,9 @@ async def count(connection: AsyncConnection, vpd: str, day: date, *, whole: bool
 async def waiting(
     connection: AsyncConnection, vpd: str, day: date, policy: AccountPolicy, limit: int
 ) -> dict[str, Any]:
-    """Return what waits now: how many, of how many open accounts, how many would go by themselves, and the first.
+    """Return the pending suspensions: their number, the active accounts, the limit and the first people.
 
-    ``held``: whether an operator has to decide; where not, they go by themselves.
+    ``held`` is whether an operator must decide. If not, they proceed automatically.
     """
     found = await count(connection, vpd, day, whole=True)
     rows = await connection.execute(_SAMPLE, {"vpd": vpd, "day": day, "limit": limit})
@@ -72,9 +72,9 @@ async def waiting(
 
 
 async def refuse(unit: Unit, vpd: str, day: date, *, expected: int, who: str, why: str) -> None:
-    """Write down that what waits now is not to be closed. It stays held until its cause is put right, or a release.
+    """Record that the pending suspensions are refused. They stay held until fixed at source or released.
 
-    Raises DecisionError when other than ``expected`` many wait.
+    Raises DecisionError if their number is not ``expected``.
     """
     found = await count(unit.connection, vpd, day)
     _check(found.waiting, expected)
@@ -88,9 +88,9 @@ def _check(number: int, expected: int) -> None:
 
 
 async def hold(unit: Unit, vpd: str, day: date) -> None:
-    """Note that suspensions are held; an event tells of it once a day.
+    """Record that suspensions are held, and publish an event once a day.
 
-    They are counted again once the day's row is locked: an operator may have released them since.
+    They are recounted after the day's row is locked, because an operator may have just released them.
     """
     now = datetime.fromtimestamp(unit.timestamp).astimezone()
     fresh = await unit.connection.scalar(_LOCK, {"vpd": vpd, "day": day, "now": now})
@@ -106,7 +106,7 @@ async def hold(unit: Unit, vpd: str, day: date) -> None:
 
 
 async def release(unit: Unit, vpd: str, day: date, *, expected: int, who: str, why: str) -> int:
-    """Let what waits now be closed. Raises DecisionError, which undoes it, when that is not ``expected`` many."""
+    """Release the pending suspensions. Raises DecisionError, rolling back, if their number is not ``expected``."""
     released = (await unit.connection.execute(_RELEASE, {"vpd": vpd, "day": day})).rowcount
     _check(released, expected)
     now = datetime.fromtimestamp(unit.timestamp).astimezone()
@@ -117,7 +117,7 @@ async def release(unit: Unit, vpd: str, day: date, *, expected: int, who: str, w
 
 
 async def still_held(connection: AsyncConnection, vpd: str) -> int:
-    """Return how many suspensions a guard holds, not released by anybody and not taken back by ESR since."""
+    """Count the held suspensions that have been neither released nor reversed by ESR."""
     day = await connection.scalar(_HELD_ON, {"vpd": vpd})
     return int(await connection.scalar(_WAITING, {"vpd": vpd, "day": day}) or 0) if day else 0
 

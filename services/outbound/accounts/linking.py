@@ -1,4 +1,4 @@
-"""Finds out whether an account that was in the LMS before is a person's, and links it or asks an operator."""
+"""Matches people to pre-existing LMS accounts, and links them or refers the match to an operator."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -18,32 +18,32 @@ from shared.db.unit import Unit, Work
 from shared.lms.writer_port import Account, Accounts, Answer, Candidate, Sought
 
 GONE = frozenset({"unknown-account"})
-"""Refusals that say no account has the idnumber. Of one that is given back: the last attempt was cut short."""
+"""Refusal codes meaning that no account has the idnumber. During an unlink, the last attempt was interrupted."""
 
 PUT_BACK = "idnumber-changed"
-"""Noted of an account that has just been given our idnumber again, until its step is done."""
+"""Marks an account whose idnumber has just been restored, until its step is done."""
 
 RETURN_AGAIN = 60.0
-"""Seconds after which an account that could not be given back is tried again."""
+"""Time before retrying an account that could not be unlinked."""
 
 NO_CAUSE = events.Cause("", "", 0)
 
 TAKEN: Mapping[str, Reason] = {"username-taken": "username-taken", "email-taken": "email-taken"}
-"""Refusals that say somebody has an account which may be the person's."""
+"""Refusal codes meaning that an existing account may be the person's."""
 
 log = structlog.get_logger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
 class Sorted:
-    """People without an account, by what is to be done: make one, take one over, or wait for an operator."""
+    """People without an account, split into those who need a new one and those with one to adopt."""
 
     new: tuple[AccountRow, ...]
     linked: tuple[tuple[AccountRow, Held], ...]
 
 
 class Linking:
-    """Matching of one trust's people with its LMS's accounts."""
+    """Matches one trust's people to its LMS accounts."""
 
     def __init__(self, work: Work, trust: TrustConfig, accounts: Accounts) -> None:
         self._work = work
@@ -51,12 +51,12 @@ class Linking:
         self._accounts = accounts
         self._not_before = 0.0
         self.returning: frozenset[str] = frozenset()
-        """People whose link an operator has undone, and who still have the account: they are not matched anew."""
+        """People whose link was undone but not yet reverted in the LMS. They are not matched again meanwhile."""
 
     async def sort(self, rows: Sequence[AccountRow], names: Mapping[str, str]) -> Sorted:
-        """Match those not looked at yet, put it on record, and say what is to be done for whom.
+        """Match the people not yet matched, store the results, and group everyone by the action needed.
 
-        ``names``: what the directory calls people, by person ID. Those for whom an operator is asked are left out.
+        ``names`` holds directory user names by person ID. People referred to an operator are omitted.
         """
         fresh = [row for row in rows if row.matched == ""]
         if fresh and self._trust.accounts.link.by != "nothing":
@@ -72,9 +72,9 @@ class Linking:
         )
 
     async def ask(self, refused: Sequence[tuple[AccountRow, Account, Answer]]) -> set[str]:
-        """Put before an operator those whose user name or address another account has; return whom.
+        """Refer user name and e-mail conflicts to an operator, and return the people referred.
 
-        For those who have been given a name and an address of their own, there is nothing left to ask.
+        People who were already given generated values are not referred again.
         """
         refused = [one for one in refused if one[0].matched != "own"]
         sought = [
@@ -84,17 +84,17 @@ class Linking:
         asked = []
         for (row, _, answer), about, several in zip(refused, sought, found, strict=True):
             match = taken_by(about, TAKEN[answer.code], several)
-            # Also where nobody is found: an LMS may hide whose address it is.
+            # Refer even if no account is found: an LMS may hide who has the e-mail address.
             among = [one for one in several if one.lms_id in match.among]
             asked.append(Found(row.person_id, row.revision, match, among))
         await self._note(asked)
         return {one.person_id for one in asked}
 
     async def find_again(self, lost: Sequence[tuple[AccountRow, Step]]) -> list[Noted]:
-        """Look for accounts that are not found by their idnumber any more.
+        """Search for accounts that are no longer found by their idnumber.
 
-        Somebody has changed it, as log-ins by a directory may do: the account gets ours back, and its step is tried
-        again. Where it is not there an operator is asked, unless it was only to be closed.
+        If it was changed, as directory logins can do, it is restored and the step is retried. If the account is
+        missing, it is referred to an operator unless it only needed suspending.
         """
         noted: list[Noted] = []
         found: list[Found] = []
@@ -103,9 +103,9 @@ class Linking:
             [self._as_it_was(row, seen) for (row, _), seen in zip(lost, were, strict=True)]
         )
         for (row, step), seen, candidates in zip(lost, were, several, strict=True):
-            # Its key in the LMS alone says nothing: a site that was restored or rebuilt may have given it to others.
+            # The LMS ID alone is not enough: a restored or rebuilt site may have reassigned it.
             alike = [one for one in candidates if _alike(seen, one)]
-            again = row.refused != PUT_BACK  # once only: where that did not help, it would never end
+            again = row.refused != PUT_BACK  # only once, to avoid an endless loop
             there = again and bool(seen.lms_id) and any(one.lms_id == seen.lms_id for one in alike)
             if there and (await self._accounts.adopt(seen.lms_id, seen.idnumber)).taken:
                 noted.append(Noted(row.person_id, row.revision, refused=PUT_BACK, done=False))
@@ -119,7 +119,7 @@ class Linking:
         return noted
 
     async def adopt(self, row: AccountRow, held: Held) -> tuple[Answer, Noted | None]:
-        """Give the linked account the person's key; return the LMS's answer and the account as it then is."""
+        """Set the person's idnumber on the linked account. Return the LMS's result and the account's new state."""
         key = idnumber(self._trust.vpd, row.person_id)
         answer = await self._accounts.adopt(held.lms_id, key)
         candidate = held.candidate(held.lms_id)
@@ -128,7 +128,7 @@ class Linking:
         return answer, Noted(row.person_id, row.revision, _as_seen(key, candidate), done=False)
 
     async def give_back(self) -> int:
-        """Return accounts whose link an operator has undone; return how many."""
+        """Revert the accounts whose link an operator has undone, and return their number."""
         async with self._work.reading() as connection:
             returning = await matches.by_state(connection, self._trust.vpd, "returning", self._trust.lms.rows)
         self.returning = frozenset(held.person_id for held in returning)
@@ -142,16 +142,16 @@ class Linking:
             asked = replace(held, state="asked", lms_id="", excluded=(*held.excluded, held.lms_id))
             async with self._work.unit() as unit:
                 await matches.change(unit.connection, self._trust.vpd, asked, self._work.clock.now())
-                # Once more: an answer may have come since that was still about the other's account.
+                # Reset again: a result for the other person's account may have arrived since.
                 await matches.set_account(unit.connection, self._trust.vpd, held.person_id, "asked", forget=True)
             self.returning -= {held.person_id}
             done += 1
         return done
 
     async def _restore(self, held: Held) -> bool:
-        """Make an account what it was before it was linked, as far as that is known; tell whether that is done.
+        """Restore an account's known values from before it was linked, and return whether that succeeded.
 
-        User name and address first: they are the person's, who needs them for another account.
+        The user name and e-mail address go first, because the person needs them for another account.
         """
         was, ours = held.candidate(held.lms_id), idnumber(self._trust.vpd, held.person_id)
         if was is not None and was.email:
@@ -174,7 +174,7 @@ class Linking:
             excluded = on_record[row.person_id].excluded if row.person_id in on_record else ()
             free = [one for one in several if one.lms_id not in excluded]
             match = decide(about, row.person.first_name, free, self._trust.accounts.link)
-            # Of the others nothing is kept: they are somebody else's.
+            # Do not store the other candidates, which belong to other people.
             free = [one for one in free if one.lms_id == match.lms_id or one.lms_id in match.among]
             owner = taken.get(match.lms_id, row.person_id) if match.verdict == "link" else row.person_id
             if owner != row.person_id:
@@ -220,7 +220,7 @@ class Linking:
             await matches.decided(unit.connection, vpd, decision, self._work.clock.now())
 
     def _as_it_was(self, row: AccountRow, seen: Account) -> Sought:
-        """Look for an account by what it was when it was seen last, whatever ESR has said of its owner since."""
+        """Build search criteria from the account as last seen, ignoring later changes in ESR."""
         return replace(
             self._sought(row, {}),
             username=seen.username, email=seen.email, first_name=seen.first_name, last_name=seen.last_name,
@@ -241,13 +241,13 @@ class Linking:
 
 
 def _alike(seen: Account, one: Candidate) -> bool:
-    """Whether an account may be the one that was seen under another idnumber."""
+    """Whether a candidate could be the same account under another idnumber."""
     names = plain(seen.first_name + seen.last_name) == plain(one.first_name + one.last_name)
     return names or seen.username == one.username or seen.email.casefold() == one.email.casefold() != ""
 
 
 def _as_seen(key: str, candidate: Candidate) -> Account:
-    """The account as it is once it has our key; what it is short of follows from the difference."""
+    """Return the account as it is with our idnumber. The next sync applies any other differences."""
     return Account(
         idnumber=key,
         username=candidate.username,

@@ -1,4 +1,4 @@
-"""The SQL of matching: whose account is whose, what waits for an operator, and who decided what."""
+"""Queries for account matches, pending referrals and the decision log."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -18,7 +18,7 @@ from shared.lms.writer_port import Candidate
 
 @dataclass(frozen=True, slots=True)
 class Held:
-    """What is on record about whose account a person's is."""
+    """The stored match between a person and an account."""
 
     person_id: str
     revision: int
@@ -36,7 +36,7 @@ class Held:
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """A match that was looked for: for whom, what came out, and among which accounts."""
+    """The result of matching one person, with the candidates considered."""
 
     person_id: str
     revision: int
@@ -45,13 +45,13 @@ class Found:
 
     @property
     def linked(self) -> Candidate | None:
-        """The account that is theirs."""
+        """The account that was linked, if any."""
         return next((one for one in self.candidates if one.lms_id == self.match.lms_id), None)
 
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """What was decided about a person or about suspensions, by whom (or by a ``rule``) and why."""
+    """A decision about a person or about suspensions, with who made it (or ``rule``) and why."""
 
     subject: str
     decision: str
@@ -61,13 +61,13 @@ class Decision:
 
 
 async def held(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, Held]:
-    """Return what is on record about people."""
+    """Return the stored matches of these people."""
     rows = await connection.execute(_HELD, {"vpd": vpd, "person_id": sorted(set(people))})
     return {row.person_id: _held(row) for row in rows}
 
 
 async def by_state(connection: AsyncConnection, vpd: str, state: str, rows: int) -> list[Held]:
-    """Return what is on record in a state, oldest first."""
+    """Return the matches in a state, oldest first."""
     return [_held(row) for row in await connection.execute(_BY_STATE, {"vpd": vpd, "state": state, "rows": rows})]
 
 
@@ -78,7 +78,7 @@ async def taken(connection: AsyncConnection, vpd: str, lms_ids: Sequence[str]) -
 
 
 async def note(connection: AsyncConnection, vpd: str, found: Sequence[Found], now: datetime) -> None:
-    """Put on record what matching found; what an operator excluded stays excluded."""
+    """Store match results, preserving any operator exclusions."""
     if not found:
         return
     ordered = sorted(found, key=lambda one: one.person_id)
@@ -100,7 +100,7 @@ async def note(connection: AsyncConnection, vpd: str, found: Sequence[Found], no
 
 
 async def change(connection: AsyncConnection, vpd: str, row: Held, now: datetime) -> None:
-    """Store what an operator made of a match."""
+    """Store an operator's change to a match."""
     await connection.execute(
         _CHANGE,
         {
@@ -117,7 +117,7 @@ async def change(connection: AsyncConnection, vpd: str, row: Held, now: datetime
 
 
 async def decided(connection: AsyncConnection, vpd: str, decision: Decision, now: datetime) -> None:
-    """Add a decision to those that are kept for ever."""
+    """Append a decision to the permanent log."""
     await connection.execute(
         DECISIONS.insert().values(
             vpd=vpd,
@@ -132,7 +132,7 @@ async def decided(connection: AsyncConnection, vpd: str, decision: Decision, now
 
 
 async def set_account(connection: AsyncConnection, vpd: str, person_id: str, matched: str, *, forget: bool) -> None:
-    """Let a person's account be looked at again. ``forget``: what was done so far was done to another's account."""
+    """Requeue a person's account. ``reset`` discards state that belonged to another person's account."""
     values = {"vpd": vpd, "person_id": person_id, "matched": matched}
     await connection.execute(_FORGET if forget else _AGAIN, values)
     if forget:

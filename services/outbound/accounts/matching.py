@@ -1,8 +1,8 @@
-"""Whether an account that is in the LMS already is a person's. No I/O here.
+"""Decides whether an existing LMS account belongs to a person. No I/O.
 
-Linked by itself is only what agrees in everything the trust asks for, and in one account alone. What agrees in part is
-put to an operator. ESR's own matching took NI number and family name as the surest pair, and found every kind of
-partial agreement in real data: twins, typing errors, changed names.
+An account is linked automatically only if it alone agrees on everything the trust requires. Partial matches go to an
+operator. ESR's own matching found NI number and family name the most reliable pair, and met every kind of partial match
+in real data: twins, typing errors and changed names.
 """
 
 import re
@@ -36,7 +36,7 @@ _OURS: Final = re.compile(r"[0-9]{3,4}-\S+")
 
 @dataclass(frozen=True, slots=True)
 class Match:
-    """new: no account is the person's. link: ``lms_id`` is. ask: an operator says which ``among`` these, or none."""
+    """A match result. ``new``: no account. ``link``: ``lms_id``. ``ask``: an operator chooses from ``among``."""
 
     verdict: Literal["new", "link", "ask"]
     reason: Reason
@@ -46,7 +46,7 @@ class Match:
 
 @dataclass(frozen=True, slots=True)
 class _Agreement:
-    """What a candidate has in common with a person; None where one of them does not say."""
+    """The fields on which a candidate agrees with a person. None means a value is missing."""
 
     ni_number: bool | None
     birth_date: bool | None
@@ -55,9 +55,9 @@ class _Agreement:
 
 
 def decide(sought: Sought, first_name: str, candidates: Sequence[Candidate], settings: LinkSettings) -> Match:
-    """Say which of the LMS's accounts is the person's.
+    """Decide which LMS account, if any, is the person's.
 
-    An account that carries the bridge's key of another person, of whichever trust, is never taken away from them.
+    An account with the bridge's idnumber for another person, in any trust, is never reassigned.
     """
     for one in candidates:
         if one.idnumber == sought.idnumber:
@@ -71,13 +71,13 @@ def decide(sought: Sought, first_name: str, candidates: Sequence[Candidate], set
 
 
 def plain(name: str) -> str:
-    """Return a name as it is compared: letters only, without case and accents."""
+    """Normalise a name for comparison: letters only, without case or accents."""
     split = unicodedata.normalize("NFKD", name.casefold())
     return "".join(letter for letter in split if letter.isalpha())
 
 
 def plain_number(number: str) -> str:
-    """Return an NI number or an employee number as it is compared: without blanks and case."""
+    """Normalise an NI number or employee number for comparison: upper case, without spaces."""
     return re.sub(r"\s+", "", number).upper()
 
 
@@ -109,10 +109,10 @@ def _agree(ours: str, theirs: str) -> bool | None:
 
 
 def _doubt(how: _Agreement) -> Reason | None:
-    """Why somebody may be the same human although not everything agrees; None when it is somebody else.
+    """Return why a partial match may be the same person, or None if it is someone else.
 
-    Two people with one family name and one birth date are no rarity in a trust of ten thousand, and twins share both:
-    with another first name and another NI number they are others.
+    Sharing a family name and birth date is common in a trust of 10,000, and twins share both. With a different first
+    name and NI number, they are different people.
     """
     if how.ni_number:
         return "ni-number-agrees-alone"
@@ -145,7 +145,7 @@ def _by_one_key(sought: Sought, candidates: Sequence[Candidate]) -> Match:
 
 
 def taken_by(sought: Sought, reason: Reason, candidates: Sequence[Candidate]) -> Match:
-    """Say whose account has the user name or the address that was refused to the person."""
+    """Return the referral for the accounts that hold the refused user name or e-mail address."""
     among = tuple(
         one.lms_id
         for one in candidates

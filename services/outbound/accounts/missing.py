@@ -1,7 +1,7 @@
-"""Once a day: whether all accounts are where they were, at sites that can tell it in a call or two.
+"""A daily check that all accounts still exist, on sites where that takes only a call or two.
 
-An account whose idnumber somebody changed is else found only when something has to be done about it, and until then its
-owner's completions do not reach ESR.
+Otherwise a changed idnumber is noticed only when the account next needs updating, and until then its owner's
+completions do not reach ESR.
 """
 
 from typing import Final
@@ -14,7 +14,7 @@ from shared.lms.writer_port import Accounts, Misses
 
 
 async def look_for_missing(work: Work, vpd: str, accounts: Accounts) -> int:
-    """Have accounts looked for that the site does not find by their idnumber; return how many."""
+    """Schedule a search for accounts that the site cannot find by idnumber, and return their number."""
     if not isinstance(accounts, Misses):
         return 0
     async with work.reading() as connection:

@@ -1,7 +1,7 @@
-"""When a trust changes what its accounts should be, every account is looked at again.
+"""Rechecks every account when a trust's account policy changes.
 
-Accounts are only looked at when something is said of a person, or when their day comes; a changed ``bridge.yaml`` says
-nothing of anybody. So the settings that accounts were last derived by are remembered, and compared at every start.
+Accounts are normally checked only after a person event or on a scheduled date, and a changed ``bridge.yaml`` causes
+neither. So a fingerprint of the settings is stored and compared at every start.
 """
 
 import hashlib
@@ -22,7 +22,7 @@ _ROWS: Final = 5_000
 
 
 async def apply_changes(engine: AsyncEngine, trust: TrustConfig) -> bool:
-    """Look at every account of a trust again if its policy is another than last time; return whether it is."""
+    """Requeue all of a trust's accounts if its policy has changed, and return whether it has."""
     fingerprint = _fingerprint(trust)
     async with engine.begin() as connection:
         before = await connection.scalar(select(POLICIES.c.fingerprint).where(POLICIES.c.vpd == trust.vpd))
@@ -42,7 +42,7 @@ def _fingerprint(trust: TrustConfig) -> str:
 
 
 async def _some(connection: AsyncConnection, trust: TrustConfig, after: str) -> str | None:
-    """Look again at some accounts, in key order; return the last one's key, or None when that was all."""
+    """Requeue a page of accounts in key order. Return the last key, or None when there are no more."""
     query = (
         select(ACCOUNTS.c.person_id, ACCOUNTS.c.person)
         .where(ACCOUNTS.c.vpd == trust.vpd, ACCOUNTS.c.person_id > after)

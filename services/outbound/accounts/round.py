@@ -1,4 +1,4 @@
-"""One round of a trust's accounts: each account that is not as it should be takes its next step."""
+"""One sync pass over a trust's accounts: each out-of-date account takes its next step."""
 
 import time
 from collections.abc import Sequence
@@ -38,15 +38,15 @@ class AccountsRound:
         self._linking = Linking(work, trust, accounts)
         self._followers = refused.Followers(trust.vpd, "accounts", accounts)
         self.held_on: date | None = None
-        """The day on which a guard held suspensions, when they were looked at last."""
+        """The day on which the guard held suspensions, as of the last check."""
 
     async def run(self) -> int:
-        """Do one batch; return how much was done, zero when nothing is left to do now."""
+        """Process one batch. Return the amount done, or zero if nothing is pending."""
         returned = await self._linking.give_back()
         day, now = self._work.clock.today(), self._work.clock.now()
         vpd = self._trust.vpd
         async with self._work.engine.connect() as connection:
-            # Counted and taken from one snapshot: a file that completes in between opens no way past the guard.
+            # Count and select from one snapshot, so that a file completing in between cannot bypass the guard.
             await connection.execution_options(isolation_level="REPEATABLE READ")
             suspensions = await guard.count(connection, vpd, day)
             held = guard.holds(suspensions, self._trust.accounts)
@@ -73,7 +73,7 @@ class AccountsRound:
         return returned + len(rows)
 
     async def _opened_since(self, rows: Sequence[AccountRow]) -> list[AccountRow]:
-        """Look whether accounts that somebody in the LMS had closed are open by now: the bridge does not open them."""
+        """Check whether externally suspended accounts are active again. The bridge never reactivates them."""
         found = []
         for row in rows:
             if row.seen is not None and row.closed_by_others:
@@ -84,7 +84,7 @@ class AccountsRound:
         return found
 
     async def _look_up(self, rows: Sequence[AccountRow], day: date) -> dict[str, str]:
-        """Return what the directory calls people, by person ID. What was found once is not asked for again."""
+        """Return directory user names by person ID. A name that was found is not looked up again."""
         wanting = [row for row in rows if looked_up(row.person, self._trust.accounts)]
         names = {row.person_id: row.directory_name for row in wanting if row.directory_name}
         missing = [row for row in wanting if not row.directory_name]
@@ -112,7 +112,7 @@ class AccountsRound:
             reactivates = policy.reactivate_on_rehire and not row.closed_by_others
             step = next_step(wanted, row.seen, reactivates=reactivates)
             if step is None and row.refused in GONE and row.seen is not None and not row.seen.suspended:
-                step = Step("update_account", wanted)  # others did not find it: look where it is
+                step = Step("update_account", wanted)  # another operation could not find it, so search for it
             if step is None or (step.operation == "ensure_account" and row.matched == "asked"):
                 closed_on = day if wanted.suspended and row.closed_by_others else None
                 look_on = self._look_on(row, name, day)
@@ -132,13 +132,13 @@ class AccountsRound:
         return account, " ".join(warnings)
 
     def _look_on(self, row: AccountRow, name: str, day: date) -> date | None:
-        """The next day on which the account may have to change although nobody says anything."""
+        """Return the next day on which the account may need to change without any new event."""
         if (looked_up(row.person, self._trust.accounts) and not name) or row.closed_by_others:
             return day + timedelta(days=1)
         return row.closes_on if row.closes_on is not None and row.closes_on > day else None
 
     async def _without_strangers(self, steps: list[Taken], names: dict[str, str]) -> list[Taken]:
-        """Before an account is made, find out whether there is one; take over what is the person's already."""
+        """Before creating accounts, search for existing ones and adopt those that match."""
         without = [row for row, _ in steps if row.seen is None]
         if not without:
             return steps
@@ -210,10 +210,10 @@ class AccountsRound:
         )
 
     def _refused(self, unit: Unit, row: AccountRow, step: Step | None, answer: Answer, look_on: date | None) -> Noted:
-        """What was refused waits until it is tried again; what may have been done is looked up after a while.
+        """Record a refusal for a later retry, or schedule a look-up if the outcome is unknown.
 
-        An account that is there is remembered whatever was wrong with it, or nobody would close it. One that could not
-        be closed is tried again every day, and no guard holds it any more.
+        An account that exists is recorded despite any error, or it would never be suspended. A failed suspension is
+        retried daily and is no longer held by the guard.
         """
         if answer.status == "unknown":
             settling = timedelta(seconds=self._accounts.settling)

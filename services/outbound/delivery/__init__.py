@@ -1,1 +1,1 @@
-"""Files carried from the trusts' folders to other sides."""
+"""Delivers files from the trusts' folders to remote systems."""

@@ -1,8 +1,8 @@
-"""Carries files from the trusts' folders to other sides: each once, each whole.
+"""Delivers files from the trusts' folders to remote systems, each exactly once and complete.
 
-Whoever writes a file for ESR or the LMS puts it into ``to-esr`` or ``to-lms`` and need not know how it travels. A file
-is uploaded under a name nobody collects, measured, and then renamed. What was delivered is remembered for ever by name
-and checksum; a file that arrived before we could note it is recognised on the other side.
+Writers put files in ``to-esr`` or ``to-lms`` and need not know the transport. A file is uploaded under a temporary
+name, checked for size and then renamed. Deliveries are recorded permanently by name and checksum, and a file that
+arrived before it could be recorded is recognised remotely.
 """
 
 import asyncio
@@ -34,16 +34,16 @@ from shared.transport.rounds import Done, Line, Pace, Rounds
 JOB: Final = "deliver"
 
 READ_BACK: Final = 64 * 1024 * 1024
-"""A file found on the other side is compared byte for byte up to this size, and beyond it by its size alone."""
+"""A remote file is compared byte for byte up to this size, and only by size beyond it."""
 
 TURN_SECONDS: Final = 5.0
-"""When to look again at a connection that another replica is at work on."""
+"""Time before retrying a connection that another replica has locked."""
 
 log = structlog.get_logger(__name__)
 
 
 class Deliverer:
-    """Visits the other side of every trust that has one, whenever there is something to bring."""
+    """Delivers new files over the connection of every trust that has one."""
 
     def __init__(self, work: Work, config: BridgeConfig, files: Path, pace: Pace | None = None) -> None:
         self._work = work
@@ -57,11 +57,11 @@ class Deliverer:
 
     @property
     def waiting(self) -> Mapping[str, str]:
-        """Code of the last failure of each connection that waits, by trust and folder."""
+        """The last error code of each paused connection, by trust and folder."""
         return self._rounds.waiting
 
     async def run(self) -> int:
-        """Deliver what is new; return how many files left, at least 1 while a visit goes on."""
+        """Deliver new files. Return the number delivered, or at least 1 while a delivery is running."""
         return await self._rounds.run(await asyncio.to_thread(self._with_news))
 
     def _with_news(self) -> list[Line]:
@@ -79,7 +79,7 @@ class Deliverer:
             ):
                 if not free:
                     return Done(0, TURN_SECONDS)
-                files = await self._undelivered(place, files)  # a replica may have been at work
+                files = await self._undelivered(place, files)  # another replica may have delivered them
                 sent, kept_back = await self._deliver(place, session, files)
         if problem := kept_back or unreadable:
             raise problem
@@ -93,13 +93,13 @@ class Deliverer:
         return [file for file in files if (file.name, file.sha256) not in held]
 
     async def _deliver(self, place: Place, session: Session, files: list[Outgoing]) -> tuple[int, BridgeError | None]:
-        """Deliver files in order of name; return how many, and what kept one back, if anything did."""
+        """Deliver files in name order. Return the number delivered and any error that blocked one."""
         sent = 0
         closed: BridgeError | None = None
         for file in files:
             try:
                 await self._put(place, session, file)
-            except (TransportFolderError, TransportConflictError) as error:  # the others need not wait for this one
+            except (TransportFolderError, TransportConflictError) as error:  # continue with the other files
                 closed = error
                 continue
             async with self._work.engine.begin() as connection:
@@ -113,7 +113,7 @@ class Deliverer:
         return sent, closed
 
     async def _put(self, place: Place, session: Session, file: Outgoing) -> None:
-        """Bring a file; then the other side holds it whole."""
+        """Upload a file so that it appears complete under its final name."""
         address = place.connection.address
         there = await session.find(place.folder, file.name)
         if there is not None:
@@ -128,7 +128,7 @@ class Deliverer:
             await session.put(place.folder, part, file.path)
             _check_arrived(await session.find(place.folder, part), file, address)
         except (StorageUnavailableError, TransportUnavailableError):
-            with suppress(BridgeError):  # make room; when the connection is gone, the next attempt writes over it
+            with suppress(BridgeError):  # free the space; if the connection is down, the next attempt overwrites it
                 await session.remove(place.folder, part)
             raise
         await session.rename(place.folder, part, file.name)
@@ -145,7 +145,7 @@ def _check_arrived(arrived: Entry | None, file: Outgoing, address: str) -> None:
 
 
 async def _is_same(session: Session, folder: str, there: Entry, file: Outgoing) -> bool:
-    """Whether the other side holds these very bytes, as far as it lets us see."""
+    """Whether the remote file has the same bytes, as far as our permissions let us check."""
     if there.size != file.size or file.size > READ_BACK:
         return there.size == file.size
     digest = hashlib.sha256()

@@ -1,4 +1,4 @@
-"""The folder here that a connection empties: what is new in it, and what each file was when it was read."""
+"""A connection's local outbound folder: its new files, and their state when read."""
 
 import hashlib
 import os
@@ -30,17 +30,17 @@ class Outgoing:
 
     @property
     def name(self) -> str:
-        """The name it has here and there."""
+        """The file's name, locally and remotely."""
         return self.path.name
 
     @property
     def unchanged(self) -> bool:
-        """Whether it still is as it was."""
+        """Whether the file is unchanged since it was read."""
         return _state(self.path) == (self.size, self.mtime_ns)
 
 
 class Place:
-    """One connection, the folder here that it empties, and what is known to have been delivered."""
+    """One connection, its local outbound folder, and a cache of the files already delivered."""
 
     def __init__(self, line: Line, connection: Connection, local: Path) -> None:
         self.line = line
@@ -53,9 +53,9 @@ class Place:
         self._quiet: tuple[int, int] | None = None
 
     def has_news(self) -> bool:
-        """Whether there is something to deliver, or something wrong that a visit would tell.
+        """Whether there is a file to deliver, or an error that a poll would report.
 
-        A folder that is as it was when nothing was new is not read again: files come into it by getting their names.
+        An unchanged folder is not listed again, because files enter it by being renamed.
         """
         state = _state(self._local)
         if state is not None and state == self._quiet:
@@ -64,7 +64,7 @@ class Place:
             news = any(self._new())
         except StorageUnavailableError:
             return True
-        # A change within the clock's last tick may yet be followed by one that leaves the same time.
+        # A change within the timestamp resolution could be followed by another with the same time.
         settled = state is not None and time.time_ns() - state[1] > TICK_NS
         self._quiet = state if settled and not news else None
         return news
@@ -82,7 +82,7 @@ class Place:
                 yield path
 
     def read(self) -> tuple[list[Outgoing], StorageUnavailableError | None]:
-        """Return the new files with their checksums, and why one could not be read, if one could not."""
+        """Return the new files with their checksums, and the error if any could not be read."""
         files: list[Outgoing] = []
         unreadable: StorageUnavailableError | None = None
         for path in self._new():
@@ -94,7 +94,7 @@ class Place:
         return files, unreadable
 
     def know(self, files: Iterable[Outgoing]) -> None:
-        """Remember that files need not be looked at again while they stay as they are."""
+        """Cache these files as delivered, so that they are skipped while unchanged."""
         self._known |= {file.name: (file.size, file.mtime_ns) for file in files}
 
 
@@ -107,7 +107,7 @@ def _state(path: Path) -> tuple[int, int] | None:
 
 
 def _read(path: Path) -> Outgoing | None:
-    """Read a file to the end; None when it is gone or is being written."""
+    """Compute a file's checksum. Return None if it has been removed or is being written."""
     with storage_explained():
         before = _state(path)
     if before is None:

@@ -1,4 +1,4 @@
-"""The SQL of delivering: which files the other sides hold."""
+"""Queries for the record of files delivered to remote systems."""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -23,7 +23,7 @@ async def held(
 async def note(
     connection: AsyncConnection, vpd: str, folder: str, name: str, sha256: str, size: int, moment: datetime
 ) -> None:
-    """Note that the other side holds a file whole."""
+    """Record that a file was delivered completely."""
     row = insert(DELIVERED).values(vpd=vpd, folder=folder, name=name, sha256=sha256, size=size, delivered_at=moment)
     await connection.execute(row.on_conflict_do_nothing())
 

@@ -1,4 +1,4 @@
-"""The SQL of the difference for hierarchies and job assignments."""
+"""Queries for hierarchy items and job assignments that differ from their desired state."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -15,7 +15,7 @@ from shared.lms.writer_port import HierarchyItem, JobAssignment
 
 @dataclass(frozen=True, slots=True)
 class ItemRow:
-    """An organisation or position as last told, as the LMS last accepted it, and the code of its last refusal."""
+    """An organisation or position: its latest event, its accepted state and its last refusal code."""
 
     said: HierarchyChanged
     seen: HierarchyItem | None
@@ -24,7 +24,7 @@ class ItemRow:
 
 @dataclass(frozen=True, slots=True)
 class JobsRow:
-    """A person as ``file_no`` told last, whether their account is closed, and their jobs as the LMS accepted them."""
+    """A person as of ``file_no``, whether their account is suspended, and their jobs as last accepted."""
 
     person_id: str
     revision: int
@@ -38,10 +38,10 @@ class JobsRow:
 
 @dataclass(frozen=True, slots=True)
 class NotedJobs:
-    """What became of a person's jobs.
+    """The result of syncing one person's jobs.
 
-    ``refers_to``: what they name, as ``wake`` knows it. ``moved``: jobs that changed. ``unsure``: what became of one is
-    not known. ``told``: the refusal that was told of before.
+    ``refers_to``: their dependencies, named as for ``requeue_dependents``. ``moved``: jobs that changed.
+    ``reported_refusal``: the refusal code already published.
     """
 
     person_id: str
@@ -57,7 +57,7 @@ class NotedJobs:
 
 @dataclass(frozen=True, slots=True)
 class Holding:
-    """A job that the LMS holds for a person; and the file by which it still is theirs, None when it is not."""
+    """A job that the LMS holds for a person. ``claimed_by`` is the file that still gives it to them, or None."""
 
     person_id: str
     job: JobAssignment
@@ -65,7 +65,7 @@ class Holding:
 
 
 async def items(connection: AsyncConnection, vpd: str, rows: int) -> list[ItemRow]:
-    """Return hierarchy items that may not be as they should be; organisations first."""
+    """Return hierarchy items that may be out of date, organisations first."""
     return [
         ItemRow(
             msgspec.convert(row.said, HierarchyChanged), msgspec.convert(row.seen, HierarchyItem | None), row.refused
@@ -83,7 +83,7 @@ async def known_items(connection: AsyncConnection, vpd: str, keys: Sequence[tupl
 async def note_items(
     connection: AsyncConnection, vpd: str, noted: Sequence[tuple[ItemRow, HierarchyItem | None, str]]
 ) -> None:
-    """Write down what the LMS accepted, or the code with which it refused; wake the jobs that waited for an item."""
+    """Store each item's accepted state or refusal code, and requeue the jobs that depend on it."""
     if not noted:
         return
     ordered = sorted(noted, key=lambda one: (one[0].said.kind, one[0].said.key))
@@ -109,7 +109,7 @@ async def note_items(
 
 
 async def people(connection: AsyncConnection, vpd: str, rows: int) -> list[JobsRow]:
-    """Return people with an account whose jobs may not be as they should be."""
+    """Return people with an account whose jobs may be out of date."""
     return [
         JobsRow(
             row.person_id,
@@ -125,9 +125,9 @@ async def people(connection: AsyncConnection, vpd: str, rows: int) -> list[JobsR
 
 
 async def jobs_of(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, list[str]]:
-    """Return the idnumbers of the jobs that these people have and the LMS holds, the one that stands for each first.
+    """Return the idnumbers of these people's jobs that are in the LMS, primary job first.
 
-    Whoever has left manages nobody, though their jobs stay in the LMS.
+    Leavers are omitted: they manage nobody, although their jobs stay in the LMS.
     """
     found: dict[str, list[str]] = {}
     for row in await connection.execute(_JOBS_OF, {"vpd": vpd, "person_id": sorted(set(people))}):
@@ -139,7 +139,7 @@ async def jobs_of(connection: AsyncConnection, vpd: str, people: Sequence[str]) 
 
 
 async def held_by_others(connection: AsyncConnection, vpd: str, jobs: Mapping[str, str]) -> list[Holding]:
-    """Return which of these jobs (whose, by idnumber) the LMS holds for somebody else."""
+    """Return the jobs (given as person ID by idnumber) that the LMS holds for someone else."""
     prefix = len(vpd) + 1
     found: list[Holding] = []
     for row in await connection.execute(_HOLDERS, {"vpd": vpd, "jobs": sorted(jobs)}):
@@ -152,13 +152,13 @@ async def held_by_others(connection: AsyncConnection, vpd: str, jobs: Mapping[st
 
 
 async def note_given_up(connection: AsyncConnection, vpd: str, given_up: Sequence[Holding]) -> None:
-    """Write down that people no longer have jobs in the LMS that are somebody else's now."""
+    """Record that these jobs were removed from their former holders in the LMS."""
     for one in sorted(given_up, key=lambda one: (one.person_id, one.job.idnumber)):
         await connection.execute(_GIVEN_UP, {"vpd": vpd, "person_id": one.person_id, "job": one.job.idnumber})
 
 
 async def note_jobs(connection: AsyncConnection, vpd: str, noted: Sequence[NotedJobs]) -> None:
-    """Write down people's jobs as the LMS accepted them, and wake those whom they manage if anything moved."""
+    """Store people's jobs as accepted, and requeue the people they manage if any changed."""
     ordered = sorted(noted, key=lambda one: one.person_id)
     await connection.execute(
         _NOTE_JOBS,
@@ -177,9 +177,9 @@ async def note_jobs(connection: AsyncConnection, vpd: str, noted: Sequence[Noted
 
 
 async def wake(connection: AsyncConnection, vpd: str, names: Sequence[str]) -> None:
-    """Look again at people whose jobs name one of these.
+    """Requeue the people whose jobs refer to any of these names.
 
-    A job is named by its idnumber; ``manager/<account>``, ``organisation/<idnumber>`` and ``position/<idnumber>``.
+    A name is a job's idnumber, ``manager/<account>``, ``organisation/<idnumber>`` or ``position/<idnumber>``.
     """
     if names:
         values: dict[str, Any] = {"vpd": vpd, "names": list(names)}

@@ -1,7 +1,7 @@
-"""One round of a trust's hierarchies and job assignments: organisations and positions first, then who works where.
+"""One sync pass over a trust's hierarchies and job assignments, organisations and positions first.
 
-What a job names has to be in the LMS before the job does. A job whose manager, organisation or position is not there
-yet is sent without it, and looked at again as soon as it is.
+A job's references must exist in the LMS. A job whose manager, organisation or position is missing is sent without it,
+and is sent again once it exists.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -63,7 +63,7 @@ class JobsRound:
         _look_later(answers)
 
     async def _wanted_items(self, rows: Sequence[ItemRow]) -> list[tuple[ItemRow, HierarchyItem | None]]:
-        """Return what each should be; a parent that is not there yet is left out, and the child looked at again."""
+        """Return each item's desired state. A missing parent is omitted, and the child is requeued later."""
         if not self._trust.accounts.hierarchies:
             return [(row, None) for row in rows]
         vpd = self._trust.vpd
@@ -100,7 +100,7 @@ class JobsRound:
                    wanted=wanted[row.person_id], kept=kept)
             for row in rows
         ]  # fmt: skip
-        await self._note(noted)  # before anything is taken away
+        await self._note(noted)  # before any job is removed
         taken = await self._take_off(rows, noted, removing, wanted, kept) if removing else []
         _look_later([*put, *taken])
 
@@ -112,7 +112,7 @@ class JobsRound:
         wanted: Mapping[str, Mapping[str, JobAssignment]],
         kept: Collection[str],
     ) -> Sequence[Answer]:
-        """Remove jobs of people whose others were put. A refusal there keeps none of these, and stays on record."""
+        """Remove jobs after their holders' other jobs were put. An earlier refusal stays recorded."""
         answers = await self._operate(removing, put=False)
         noted = []
         for row, before in zip(rows, put, strict=True):
@@ -125,7 +125,7 @@ class JobsRound:
         return answers
 
     async def _held_by_others(self, claims: Mapping[str, JobsRow]) -> Sequence[Holding]:
-        """Return the jobs that somebody else has in the LMS: ESR may correct whose an assignment is."""
+        """Return the jobs that someone else holds in the LMS, as happens when ESR corrects an assignment's person."""
         new = {key: row.person_id for key, row in claims.items() if key not in row.jobs}
         if not new:
             return ()
@@ -174,7 +174,7 @@ class JobsRound:
 
 
 class _There:
-    """What of the things jobs name the LMS holds: items by kind and idnumber, jobs by their person's account."""
+    """The job references that exist in the LMS: items by kind and idnumber, and jobs by account."""
 
     def __init__(self, items: frozenset[str], jobs: Mapping[str, tuple[str, ...]]) -> None:
         self.items = items
@@ -182,16 +182,16 @@ class _There:
 
 
 def _given_up(held: Holding, claims: Mapping[str, JobsRow]) -> bool:
-    """Whether a job is no longer the holder's: not said to be, or said by an older file than the claimant's.
+    """Whether a job is no longer its holder's, or their claim comes from an older file than the claimant's.
 
-    While news of one of two people have not come yet, both may seem to have a job. It stays with the one of whom was
-    heard last, or they would take it from each other for ever.
+    Until both people's events arrive, both may appear to have the job. The newer claim wins, or they would take it from
+    each other forever.
     """
     return held.claimed_by is None or held.claimed_by < claims[held.job.idnumber].file_no
 
 
 def _as_far_as(job: JobAssignment, there: _There) -> JobAssignment:
-    """Return the job as it can be sent now: without what the LMS does not hold."""
+    """Return the job without the references that the LMS does not hold yet."""
     for kind in ("organisation", "position"):
         key = getattr(job, kind)
         if key and f"{kind}/{key}" not in there.items:
@@ -203,7 +203,7 @@ def _as_far_as(job: JobAssignment, there: _There) -> JobAssignment:
 
 
 def _refers_to(jobs: Iterable[JobAssignment]) -> tuple[str, ...]:
-    """What jobs name, in the words of ``jobs.due.wake``: when it moves they are looked at again."""
+    """Return the names that these jobs depend on, as used by ``pending.requeue_dependents``."""
     found: set[str] = set()
     for job in jobs:
         places = ((kind, getattr(job, kind)) for kind in ("organisation", "position"))
@@ -216,7 +216,7 @@ def _refers_to(jobs: Iterable[JobAssignment]) -> tuple[str, ...]:
 def _of(
     row: JobsRow, steps: Sequence[tuple[JobsRow, JobAssignment]], answers: Sequence[Answer]
 ) -> list[tuple[JobAssignment, Answer]]:
-    """Return what became of one person's steps."""
+    """Return the results of one person's steps."""
     return [(job, answer) for (of, job), answer in zip(steps, answers, strict=True) if of is row]
 
 
@@ -242,7 +242,7 @@ def _noted(
                 del jobs[job.idnumber]
     gone = row.closed or row.person.state in _GONE
     refers_to = () if gone else (*_refers_to(wanted.values()), *(name for name in wanted if name in kept))
-    if gone:  # whom they managed has to be looked at, whether or not a last day had to be written
+    if gone:  # requeue the people they managed, even if no end date had to be written
         moved = list(row.jobs.values())
     return NotedJobs(
         row.person_id, row.revision, jobs, code, refers_to,
@@ -251,17 +251,17 @@ def _noted(
 
 
 def _parents_first(rows: Sequence[tuple[ItemRow, HierarchyItem]]) -> list[tuple[ItemRow, HierarchyItem]]:
-    """Order items so that a parent in the same batch comes before what stands under it."""
+    """Order items so that a parent in the same batch comes before its children."""
     waiting = {(item.kind, item.idnumber): (row, item) for row, item in rows}
     ordered: list[tuple[ItemRow, HierarchyItem]] = []
     while waiting:
         free = [key for key, (_, item) in waiting.items() if (item.kind, item.parent) not in waiting]
-        # A circle of parents leaves none free: the LMS will say what it thinks of it.
+        # A cycle of parents leaves none ready. Send them all and let the LMS reject it.
         ordered.extend(waiting.pop(key) for key in free or list(waiting))
     return ordered
 
 
 def _look_later(answers: Sequence[Answer]) -> None:
-    """What may or may not have been done is sent again, which is harmless, but not before the site has calmed."""
+    """Raise LmsBusyError if any outcome is unknown, so that the idempotent calls are retried after a backoff."""
     if any(answer.status == "unknown" for answer in answers):
         raise LmsBusyError("what became of a call to the LMS is not known; it is looked up later")

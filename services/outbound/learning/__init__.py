@@ -1,1 +1,1 @@
-"""What people have learnt, brought into the LMS."""
+"""Delivers people's training records to the LMS."""

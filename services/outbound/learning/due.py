@@ -1,4 +1,4 @@
-"""The SQL of the difference for what people have learnt: achievements that are wanted in the LMS."""
+"""Queries for achievements waiting to be delivered to, or withdrawn from, the LMS."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -14,9 +14,9 @@ from shared.lms.writer_port import Answer
 
 @dataclass(frozen=True, slots=True)
 class DeliveryRow:
-    """An achievement that is wanted in the LMS, or is to be withdrawn from it.
+    """An achievement to deliver to the LMS or withdraw from it.
 
-    ``owner`` is the person whose account stands for this human.
+    ``owner`` is the person ID of the account it goes to, which differs for a duplicate record.
     """
 
     person_id: str
@@ -31,15 +31,15 @@ class DeliveryRow:
 
     @property
     def step(self) -> tuple[bool, str]:
-        """What is done in one call."""
+        """The grouping key for rows that can share one call."""
         return (self.withdraw, self.kind)
 
 
 async def deliveries(connection: AsyncConnection, vpd: str, day: date, rows: int) -> list[DeliveryRow]:
-    """Return achievements with something to do, whose person has an account; by step, the oldest of a person first.
+    """Return pending achievements of people with an account, grouped by step, each person's oldest first.
 
-    One person follows the other, so that a trust's first night does not read all that is wanted for each batch of it.
-    What is dated after the business ``day`` waits for it: an LMS would refuse it, or certify what is yet to come.
+    They are read person by person, so that a trust's first night does not scan all pending rows for each batch. Those
+    dated after the business ``day`` wait, because an LMS would refuse them or certify too early.
     """
     found = [
         DeliveryRow(
@@ -51,7 +51,7 @@ async def deliveries(connection: AsyncConnection, vpd: str, day: date, rows: int
 
 
 async def note_deliveries(connection: AsyncConnection, vpd: str, answers: Sequence[tuple[DeliveryRow, Answer]]) -> None:
-    """Write down what the LMS took, and as what, and what it refused; what it may have taken stays wanted."""
+    """Store what the LMS accepted, as which kind, and what it refused. Unknown outcomes stay pending."""
     known = [(row, answer) for row, answer in answers if answer.status != "unknown"]
     await connection.execute(
         _DELIVERED,
@@ -68,12 +68,12 @@ async def note_deliveries(connection: AsyncConnection, vpd: str, answers: Sequen
 
 
 async def wake(connection: AsyncConnection, vpd: str, owners: Sequence[str]) -> None:
-    """Let what was refused because their accounts were suspended or not found be wanted again, once they are there."""
+    """Requeue deliveries that were refused because these accounts were suspended or missing."""
     await connection.execute(_WOKEN, {"vpd": vpd, "owners": sorted(owners)})
 
 
 def _state(row: DeliveryRow, answer: Answer) -> str:
-    if row.withdraw:  # what the LMS does not give back stays there, with the code why
+    if row.withdraw:  # a refused withdrawal stays delivered, with the refusal code
         return "withdrawn" if answer.taken else "delivered"
     return "delivered" if answer.taken else "refused"
 

@@ -1,4 +1,4 @@
-"""One round of what a trust's people have learnt: certifications and evidence that ESR told of go into the LMS."""
+"""One sync pass over a trust's training: delivers ESR's achievements as certifications and evidence."""
 
 import time
 from collections.abc import Sequence
@@ -63,7 +63,7 @@ class LearningRound:
     async def _as_evidence(
         self, rows: Sequence[DeliveryRow], answers: Sequence[Answer]
     ) -> tuple[list[DeliveryRow], list[Answer]]:
-        """Keep as evidence what the LMS would certify and end at once: it was learnt all the same."""
+        """Deliver as evidence any certification that the LMS would expire at once, so that it is still recorded."""
         told = dict(enumerate(zip(rows, answers, strict=True)))
         lost = [place for place, (_, answer) in told.items() if answer.code in LOST]
         if lost:
@@ -103,13 +103,13 @@ class LearningRound:
             await self._followers.follow(unit.connection, taken, self._work.clock.today())
             lost = [row.owner for row, answer in zip(members, answers, strict=True) if answer.code == "unknown-account"]
             if self._trust.lms.imports_accounts:
-                return  # it is not there yet, and we shall hear when it is
-            # Tomorrow, not now: else two rounds could keep each other going.
+                return  # the account is not imported yet; the import's result will requeue it
+            # Tomorrow rather than now, or the two sync passes could trigger each other endlessly.
             tomorrow = self._work.clock.today() + timedelta(days=1)
             await due_accounts.look_for(unit.connection, vpd, tomorrow, lost)
 
     def _trace(self, row: DeliveryRow) -> str:
-        """Return the trace of the record that told of an achievement."""
+        """Return the trace of the record that an achievement came from."""
         cause = row.content.get("cause", {})
         return TRACER.of_person(self._trust.vpd, cause.get("stream", ""), cause.get("file_no", 0), row.person_id)
 

@@ -1,7 +1,7 @@
-"""Whether a trust's LMS may be spoken to just now. No I/O here.
+"""The circuit breaker for a trust's LMS. No I/O.
 
-A site that is away is left alone for a while, longer each time it stays away; one that does not let us work, until a
-person has had time to mend it. Work waits meanwhile, and nothing is given up for it.
+An unavailable site gets exponential backoff. A misconfigured one is paused long enough for someone to fix it. Work
+waits meanwhile and nothing is dead-lettered.
 """
 
 from dataclasses import dataclass, replace
@@ -18,7 +18,7 @@ BUSY_WAIT: Final = 60.0
 
 @dataclass(frozen=True, slots=True)
 class Circuit:
-    """Closed, or open until a moment, in seconds of whatever clock is used throughout. ``code`` says why it opened."""
+    """Closed, or open until a time in seconds on the caller's clock. ``code`` is why it opened."""
 
     until: float | None = None
     failures: int = 0
@@ -29,18 +29,18 @@ class Circuit:
         return self.until is None or now >= self.until
 
     def opened(self, now: float, code: str, retry_after_seconds: float | None = None) -> "Circuit":
-        """The site was unavailable: wait twice as long as the last time, and at least as long as it asked."""
+        """Return the state after an outage: double the backoff, and wait at least as long as the site asked."""
         wait = compute_backoff(self.failures, FIRST_WAIT, LONGEST_WAIT)
         return Circuit(now + max(wait, retry_after_seconds or 0), self.failures + 1, code)
 
     def slowed(self, now: float, code: str, retry_after_seconds: float | None = None) -> "Circuit":
-        """The site asked for fewer calls, or is not ready for more, which is no failure."""
+        """Return the state after the site was busy or rate-limited, which does not count as a failure."""
         return replace(self, until=now + (retry_after_seconds or BUSY_WAIT), code=code)
 
     def barred(self, now: float, code: str) -> "Circuit":
-        """The site does not let us work: look again later."""
+        """Return the state after a set-up error, with a long fixed backoff."""
         return Circuit(now + MISCONFIGURED_WAIT, self.failures + 1, code)
 
     def closed(self) -> "Circuit":
-        """The site works."""
+        """Return the closed state."""
         return Circuit()

@@ -1,4 +1,4 @@
-"""What a site is tried with: when a pause began with other settings or another secret, there is no need to wait."""
+"""Fingerprints an LMS's settings and secrets, so that changing them ends a backoff early."""
 
 import asyncio
 import hashlib
@@ -13,17 +13,17 @@ from pydantic import BaseModel
 from shared.config import TrustConfig
 
 ROUNDS: Final = 200_000
-"""So that nobody who reads the digest in the database finds a weak password by trying."""
+"""Slows brute-force attacks on a weak password by anyone who can read the stored hash."""
 
 
 class Credentials:
-    """The settings of a trust's LMS and directory, and the files with secrets that they name."""
+    """Fingerprints the settings of a trust's LMS and directory, and the secret files they name."""
 
     def __init__(self, trust: TrustConfig) -> None:
         self._sections: tuple[BaseModel, ...] = (trust.lms, trust.accounts.directory)
 
     async def read(self) -> bytes:
-        """Return what changes when any of it does. It is for this process only, never to be stored."""
+        """Return the fingerprint. It is unsalted, so it must stay in this process and never be stored."""
         return await asyncio.to_thread(self._read)
 
     def _read(self) -> bytes:
@@ -36,12 +36,12 @@ class Credentials:
 
 
 async def sealed(credentials: bytes) -> str:
-    """Return what may be stored of credentials, to know them again."""
+    """Return a salted hash of the fingerprint that is safe to store."""
     return await asyncio.to_thread(_seal, credentials, secrets.token_hex(16))
 
 
 async def fits(credentials: bytes, seal: str) -> bool:
-    """Whether a seal was made of these credentials."""
+    """Whether a stored hash matches these credentials."""
     return bool(seal) and await asyncio.to_thread(_seal, credentials, seal.partition("$")[0]) == seal
 
 
@@ -59,7 +59,7 @@ def _files(section: BaseModel) -> Iterator[Path]:
 
 
 def _content(path: Path) -> bytes:
-    """Return a file's content, or why it cannot be read: that may change, too."""
+    """Return a file's digest, or its read error, since that can change too."""
     try:
         return hashlib.sha256(path.read_bytes()).digest()
     except OSError as error:

@@ -1,6 +1,6 @@
-"""What the LMS says later of what it had only taken: HR Import tells in its log, not in an answer.
+"""Processes results that the LMS reports after accepting a batch, as HR Import does in its log.
 
-An account that is there at last may get what its owner has learnt, where another driver did not find it before.
+Once an account is imported, training that another driver could not deliver to it is requeued.
 """
 
 from collections.abc import Sequence
@@ -18,7 +18,7 @@ NO_CAUSE: Final = events.Cause("", "", 0)
 
 
 class NewsDesk:
-    """Writes down what came late: most of all refusals, where what was taken for done was not."""
+    """Records deferred results, mainly refusals of operations that were assumed to have succeeded."""
 
     def __init__(self, work: Work, vpd: str, channels: Sequence[Channel]) -> None:
         self._work = work
@@ -27,11 +27,11 @@ class NewsDesk:
 
     @property
     def expected(self) -> bool:
-        """Whether any driver ever tells something."""
+        """Whether any driver reports deferred results."""
         return bool(self._tellers)
 
     async def run(self) -> int:
-        """Take what is new from every driver; return how many refusals were noted."""
+        """Process every driver's new results. Return the number of refusals."""
         told = [one for teller in self._tellers for one in await teller.news()]
         refused = [one for one in told if one.answer.status == "rejected"]
         if refused:
@@ -78,8 +78,11 @@ UPDATE outbound.accounts SET refused = :code, seen = CASE WHEN CAST(seen->>'susp
     released = released OR COALESCE(CAST(seen->>'suspended' AS boolean), false)
 WHERE vpd = :vpd AND person_id = :key AND refused = '' AND CAST(:idnumber AS text) <> '' RETURNING revision
 """)
-"""An account that was not made is not there; one that was not closed is open, and tried again the next day. One that
-was not changed is not as it should be: the blank, which no row carries, has it sent again at the next occasion."""
+"""Reverts an account's accepted state after a deferred refusal.
+
+A failed creation means no account. A failed suspension means it is active, and is retried the next day. After a failed
+update, a trailing space that no real row has makes it differ, so it is sent again next time.
+"""
 
 _JOB: Final = text("""
 UPDATE outbound.accounts SET jobs_refused = :code, jobs = jobs - CAST(:idnumber AS text)

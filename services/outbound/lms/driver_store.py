@@ -1,4 +1,4 @@
-"""What ``outbound`` holds in its database for the drivers of one trust."""
+"""Database storage that ``outbound`` provides to one trust's drivers."""
 
 from typing import Any, Final
 
@@ -14,7 +14,7 @@ from shared.lms.writer_port import Account
 
 
 class Records:
-    """Accounts as the LMS last accepted them, and drivers' notebooks."""
+    """Gives drivers the accounts as last accepted by the LMS, and storage for their own state."""
 
     def __init__(self, engine: AsyncEngine, vpd: str) -> None:
         self._engine = engine
@@ -26,24 +26,24 @@ class Records:
             return await due.last_seen(connection, self._vpd, idnumber)
 
     def notebook(self, driver: str) -> "SiteMemory":
-        """Return where a driver keeps its notebook."""
+        """Return the storage for a driver's state."""
         return SiteMemory(self._engine, self._vpd, driver)
 
 
 class SiteMemory:
-    """Implements ``Storage``."""
+    """Stores one driver's state in the database."""
 
     def __init__(self, engine: AsyncEngine, vpd: str, driver: str) -> None:
         self._engine = engine
         self._whose = {"vpd": vpd, "driver": driver}
 
     async def load(self) -> Entries:
-        """Return everything."""
+        """Return all entries."""
         async with self._engine.connect() as connection:
             return {row.key: row.said for row in await connection.execute(_LOAD, self._whose)}
 
     async def save(self, changed: Entries) -> None:
-        """Keep all of this or, on an error, nothing of it."""
+        """Save all changes in one transaction. A value of None deletes its entry."""
         said = {key: msgspec.json.encode(value).decode() for key, value in sorted(changed.items()) if value is not None}
         entries: dict[str, Any] = {"key": list(said), "said": list(said.values())}
         async with self._engine.begin() as connection:

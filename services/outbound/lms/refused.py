@@ -1,9 +1,8 @@
-"""What an LMS refused is tried again: some of it every day, and all when the cause seems to be mended.
+"""Retries operations that an LMS refused: a sample each day, and all once the cause appears fixed.
 
-Its administrators may free an address or make a missing certification, and nobody tells the bridge. So each reason is
-put to the test once a day by a few. If the LMS takes one of them, or somebody says that it was put right, the others
-follow. The code of the last refusal stays in its place meanwhile, so that what needs somebody never seems to be mended
-when it is not.
+LMS administrators may free an e-mail address or create a missing certification without the bridge knowing. So a sample
+of each refusal code is retried daily. If one succeeds, or an operator requests it, the rest follow. The last refusal
+code stays in place meanwhile, so an issue never looks resolved when it is not.
 """
 
 from collections.abc import Iterable, Mapping
@@ -24,14 +23,14 @@ NO_CAUSE: Final = events.Cause("", "", 0)
 Part = Literal["accounts", "jobs", "learning"]
 
 SOME: Final = 100
-"""Refusals for one reason that are tried again a day. A trust may have thousands that nobody means to mend."""
+"""Refusals retried per code each day. A trust may have thousands that nobody intends to fix."""
 
 
 async def try_some(connection: AsyncConnection, vpd: str, site: Site) -> None:
-    """Try some again for each reason.
+    """Retry a sample of the refusals for each code.
 
-    Where a refusal is known only after an import, this would seem to be in order until then, every day: such parts wait
-    for somebody to say so.
+    Drivers with deferred results are skipped, because a retry would look successful every day until the import ran.
+    They wait for an operator's retry.
     """
     drivers: dict[Part, object] = {"accounts": site.accounts, "jobs": site.jobs, "learning": site.learning}
     for part, driver in drivers.items():
@@ -40,15 +39,15 @@ async def try_some(connection: AsyncConnection, vpd: str, site: Site) -> None:
 
 
 async def try_all(connection: AsyncConnection, vpd: str) -> None:
-    """Try everything again that was refused."""
+    """Retry everything that was refused."""
     for part in _AGAIN:
         await _try(connection, vpd, part)
 
 
 class Followers:
-    """Has all that was refused for a reason tried again as soon as the LMS takes some of it.
+    """Retries all refusals with a code as soon as the LMS accepts one of them.
 
-    For each reason once a day: what is refused again would else be tried after each that is taken.
+    Each code is retried at most once a day, or items still refused would be retried after every success.
     """
 
     def __init__(self, vpd: str, part: Part, driver: object) -> None:
@@ -58,7 +57,7 @@ class Followers:
         self._followed: dict[str, date] = {}
 
     async def follow(self, connection: AsyncConnection, taken: Iterable[str], day: date) -> None:
-        """``taken``: the codes with which what is taken now was refused before; empty where it was not."""
+        """Retry by code. ``previous_codes`` holds the earlier refusal code, if any, of each item just accepted."""
         codes = sorted({code for code in taken if code and self._followed.get(code) != day})
         if codes and not self._tells_later:
             self._followed |= dict.fromkeys(codes, day)
@@ -66,7 +65,7 @@ class Followers:
 
 
 def tell(unit: Unit, vpd: str, subject: str, revision: int, code: str, before: str = "") -> None:
-    """Tell of a refusal, unless it was refused ``before`` for the same reason."""
+    """Publish a refusal, unless it has the same code as the previous one."""
     if code != before:
         event = events.DeliveryFailed(vpd=vpd, cause=NO_CAUSE, subject=subject, code=code)
         unit.emit(event, subject, revision, *([code] if before else []))
@@ -81,7 +80,7 @@ async def _try(
 
 
 def _again(table: str, key: str, code: str, where: str, change: str) -> TextClause:
-    """Return the SQL that has rows tried again. They are locked in the order of keys, as everywhere."""
+    """Return the SQL that requeues refused rows. They are locked in key order, as everywhere."""
     return text(f"""
 WITH refused AS (
     SELECT {key}, row_number() OVER (PARTITION BY {code} ORDER BY random()) AS place FROM outbound.{table}
@@ -105,4 +104,4 @@ _AGAIN: Final[Mapping[Part, TextClause]] = {
 }
 
 _ITEMS: Final = text("UPDATE outbound.hierarchy SET dirty = true WHERE vpd = :vpd AND refused <> ''")
-"""All organisations and positions: there are few, and others stand under them."""
+"""Requeues all refused organisations and positions: there are few, and others depend on them."""

@@ -1,4 +1,4 @@
-"""A trust's LMS as outbound sees it: a driver for each part of the work, made from ``bridge.yaml``."""
+"""The drivers for a trust's LMS, one for each part of the work, built from ``bridge.yaml``."""
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
@@ -18,22 +18,22 @@ from shared.network.http_client import create_external_transport
 
 @dataclass(frozen=True, slots=True)
 class Site:
-    """The drivers of one trust's LMS. One that does several parts stands in each of them."""
+    """The drivers of one trust's LMS. One driver may serve several parts."""
 
     accounts: Accounts
     jobs: Jobs | None
     learning: Learning | None
     way: Throttled | None = None
-    """What the calls of all drivers go through."""
+    """The rate-limited transport shared by all drivers."""
 
     @property
     def channels(self) -> Sequence[Channel]:
-        """Every driver once."""
+        """The distinct drivers."""
         parts: list[Channel] = [part for part in (self.accounts, self.jobs, self.learning) if part is not None]
         return list({id(part): part for part in parts}.values())
 
     async def close(self) -> None:
-        """Let go of connections."""
+        """Close the drivers' connections."""
         for channel in self.channels:
             await channel.close()
 

@@ -1,6 +1,6 @@
-"""How each trust's LMS stands, for all processes alike: who works there, and how long it is left alone and why.
+"""The shared state of each trust's LMS connection: its lease holder, and any backoff with the reason.
 
-The database keeps moments by its own clock. Here they are seconds of this process's monotonic one.
+The database stores timestamps by its own clock. Here they are seconds on this process's monotonic clock.
 """
 
 from collections.abc import Mapping, Sequence
@@ -19,24 +19,24 @@ from shared.lms.writer_port import Finding
 
 @dataclass(slots=True)
 class Standing:
-    """How one site stands."""
+    """The state of one LMS connection."""
 
     keeper: str = ""
-    """The process that worked there last."""
+    """The process that last held the lease."""
     kept: bool = False
-    """Whether others leave the site to it."""
+    """Whether the lease is still valid."""
     circuit: Circuit = field(default_factory=Circuit)
     findings: tuple[Finding, ...] = ()
     tried_with: str = ""
-    """The seal of the credentials with which the site was tried when it was last left alone."""
+    """Hash of the credentials in use when the last backoff began."""
     calls_until: float | None = 0.0
-    """When the site has got over the calls made so far; None: somebody is at work there, or ended in the middle."""
+    """When the calls made so far stop counting towards the rate limit. None during a pass or after a crash."""
     news_at: float = 0.0
     looked_on: date | None = None
 
 
 async def load(connection: AsyncConnection, vpds: Sequence[str]) -> dict[str, Standing]:
-    """Return how the sites of these trusts stand. One where nobody has worked yet is as new."""
+    """Return these trusts' connection states, with defaults for any never synced."""
     rows = (await connection.execute(_LOAD, {"vpds": list(vpds)})).all()
     now = monotonic()
     standings = {vpd: Standing() for vpd in vpds}
@@ -55,19 +55,19 @@ async def load(connection: AsyncConnection, vpds: Sequence[str]) -> dict[str, St
 
 
 async def take(connection: AsyncConnection, vpd: str, keeper: str, seconds: float) -> Standing | None:
-    """Keep a site for so long; return how it stood before, or None when another process keeps it."""
+    """Lease an LMS for ``seconds``. Return its previous state, or None if another process holds the lease."""
     before = (await load(connection, [vpd]))[vpd]
     taken = await connection.execute(_TAKE, {"vpd": vpd, "keeper": keeper, "seconds": seconds})
     return before if taken.rowcount else None
 
 
 async def go_on_keeping(connection: AsyncConnection, vpds: Sequence[str], keeper: str, seconds: float) -> None:
-    """Keep those of the sites that are still this process's for longer."""
+    """Extend those of the leases that this process still holds."""
     await connection.execute(_GO_ON, {"vpds": list(vpds), "keeper": keeper, "seconds": seconds})
 
 
 async def save(connection: AsyncConnection, vpd: str, now: Standing) -> None:
-    """Write down how a site stands that this process keeps."""
+    """Store the state of an LMS whose lease this process holds."""
     moment, until, calls = monotonic(), now.circuit.until, now.calls_until
     said: Mapping[str, object] = {
         "vpd": vpd,
@@ -85,12 +85,12 @@ async def save(connection: AsyncConnection, vpd: str, now: Standing) -> None:
 
 
 async def end_pause(connection: AsyncConnection, vpd: str) -> None:
-    """Let a site be tried at once. Why it was left alone stays known until it works."""
+    """Allow an LMS to be tried at once. The error code is retained until it succeeds."""
     await connection.execute(text("UPDATE outbound.sites SET waits_until = NULL WHERE vpd = :vpd"), {"vpd": vpd})
 
 
 async def begin_anew(connection: AsyncConnection) -> None:
-    """Let every site be tried at once: for whoever knows that nobody else is at work."""
+    """Clear all leases and backoffs. Use only when no other process is running."""
     await connection.execute(_ANEW)
 
 

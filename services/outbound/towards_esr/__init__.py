@@ -1,1 +1,1 @@
-"""What leaves for ESR: which record is next for a completion, the files it goes into, and the operator's desk."""
+"""Completions sent to ESR: deciding each one's next record, writing the files, and operator commands."""

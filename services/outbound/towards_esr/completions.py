@@ -1,7 +1,7 @@
-"""Completions gather and leave for ESR as files of their trust: written whole in the database first, then delivered.
+"""Collects each trust's completions into files for ESR, which are stored in the database and then delivered.
 
-A file's bytes, its number and its records are committed together before anything is put into the folder, so numbers
-have no gaps and a file that was begun is delivered byte for byte, whenever the process died.
+A file's bytes, number and records are committed together before delivery. Numbers therefore have no gaps, and after a
+crash the same bytes are delivered.
 """
 
 import zlib
@@ -21,7 +21,7 @@ from shared.errors import DecisionError
 from shared.esr.profile import Profile
 
 _BY_POLICY: Final = ("waiting", "withheld", "overdue")
-"""States that another policy of the trust may change."""
+"""States that a change to the trust's policy can affect."""
 
 
 class CompletionFiles:
@@ -39,13 +39,13 @@ class CompletionFiles:
 
     @property
     def waiting(self) -> Mapping[str, str]:
-        """Code of what keeps a trust's files back, by trust."""
+        """The error code that blocks each trust's files, by trust."""
         return self._delivery.waiting
 
     async def night(self, vpd: str, day: int) -> int:
-        """Run the cut-off of a day (yyyymmdd) again: write what it missed, and nothing twice.
+        """Rerun a day's (yyyymmdd) cut-off, writing only what it missed.
 
-        Raises DecisionError for a cut-off that has not come.
+        Raises DecisionError if the cut-off is still in the future.
         """
         now = self._clock.now()
         today = int(now.strftime("%Y%m%d"))
@@ -54,10 +54,10 @@ class CompletionFiles:
         return await self.write(vpd, once_on=day)
 
     async def write(self, vpd: str, *, once_on: int = 0) -> int:
-        """Write what is to leave into files, as many as the limits make it; return how many records they hold.
+        """Write pending completions to as many files as the limits require. Return the number of records.
 
-        ``once_on``: do nothing if the cut-off of that day (yyyymmdd) has been kept already; it is kept when its last
-        file is written. A profile that has no such file, as Generic Outbound, lets completions wait.
+        With ``once_on``, do nothing if that day's (yyyymmdd) cut-off is done, which it is once its last file is
+        written. Completions wait if the profile has no completion file, as with Generic Outbound.
         """
         if KIND not in self._profiles[vpd].kinds:
             return 0
@@ -79,20 +79,20 @@ class CompletionFiles:
         return written
 
     async def deliver(self, vpd: str = "") -> int:
-        """Put written files, of one trust or of all, where ESR collects, and tell that their records were sent.
+        """Deliver the written files of one trust or all, and publish that their records were sent.
 
-        Return how much was done.
+        Returns the number of steps taken.
         """
         await self.numbers.look_once()
         return await self._delivery.run(vpd)
 
     async def kept(self, vpd: str, day: int) -> bool:
-        """Whether the cut-off of a day (yyyymmdd) was kept: its last file is written. Not while a replica is at it."""
+        """Whether the last file of a day's (yyyymmdd) cut-off has been written."""
         async with self._work.reading() as connection:
             return await store.counter(connection, vpd, "cut_off") >= day
 
     async def _heed_policy(self, unit: Unit, vpd: str) -> None:
-        """Have decided again what rests on the trust's policy, when that has changed."""
+        """Requeue policy-dependent completions if the trust's policy has changed."""
         said = zlib.crc32(self._trusts[vpd].completions.model_dump_json().encode())
         if await store.counter(unit.connection, vpd, "completion_policy") != said:
             await store.look_again(unit.connection, vpd, _BY_POLICY)

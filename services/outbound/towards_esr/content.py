@@ -1,4 +1,4 @@
-"""What an item says: of an achievement, and of the person who has it. No I/O here."""
+"""The content of a completion record: the achievement and the person. No I/O."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -9,17 +9,17 @@ from shared.events import Person
 from shared.saved.transliteration import transliterate
 
 LOAD, WITHDRAW = "TCA", "TCD"
-"""Record types: a completion, and one that is taken back."""
+"""Record types: a completion and a withdrawal."""
 
 REASONS: Mapping[str, str] = {"new": "NEW", "correction": "CORRECTION", "resend": "RESEND"}
-"""``change_reason`` of a ``TCA`` record by what the item asks for."""
+"""The ``change_reason`` of a ``TCA`` record for each kind of change."""
 
 FREE_TEXT_COLUMNS = ("certification_method", "source_course")
 """Columns that carry the LMS's own words. ESR matches nothing by them, so a near spelling does no harm."""
 
 
 class Content(msgspec.Struct, frozen=True, omit_defaults=True):
-    """What is said of an achievement, in the words of CertificationCompleted. Days are ISO text."""
+    """An achievement's fields, named as in CertificationCompleted. Dates are ISO strings."""
 
     competence_id: str = ""
     competence_name: str = ""
@@ -31,17 +31,17 @@ class Content(msgspec.Struct, frozen=True, omit_defaults=True):
 
     @property
     def achievement(self) -> tuple[str, ...]:
-        """What makes it another achievement to ESR when it changes: competence, day and expiry."""
+        """The fields that identify an achievement to ESR: competence, date and expiry."""
         return (self.competence_id, self.achieved_on, self.expires_on)
 
     @property
     def said(self) -> tuple[str, ...]:
-        """Everything that ESR judges. The moment of the last update is none of it."""
+        """Every field that ESR validates, which excludes the last update time."""
         return (*self.achievement, self.competence_name, self.method, self.course)
 
 
 def content_of(said: Mapping[str, Any]) -> Content:
-    """Return what a stored CertificationCompleted says of the achievement."""
+    """Return the achievement's fields from a stored CertificationCompleted."""
     return msgspec.convert(said, Content)
 
 
@@ -89,5 +89,5 @@ def fit_free_text(columns: Mapping[str, str], encoding: str, delimiter: str) -> 
 
 
 def reference(vpd: str, number: int) -> str:
-    """Return a reference: unique in the trust for ever, and echoed by ESR."""
+    """Return a reference, which is permanently unique in the trust and is echoed by ESR."""
     return f"L{vpd}-{number:010d}"

@@ -1,7 +1,7 @@
-"""Brings written files to where ESR collects them, and tells that their records were sent.
+"""Delivers written files to where ESR collects them, and publishes that their records were sent.
 
-A file is sent when it stands in the trust's folder; where a connection carries files on, when the other side was noted
-to hold it. Until then the same bytes are put there again, and nothing else is, and the next file waits for its turn.
+A file counts as sent once it is in the trust's folder or, with a remote connection, once its delivery is recorded.
+Until then the same bytes are put there again, and later files wait.
 """
 
 import asyncio
@@ -25,7 +25,7 @@ from shared.files import put_file
 from shared.transport.departed import OUTBOX, Departed, note_departure
 
 ANNOUNCED: Final = 2_000
-"""Records that are told of in one transaction."""
+"""Records published in one transaction."""
 
 log = structlog.get_logger(__name__)
 
@@ -42,11 +42,11 @@ class Delivery:
 
     @property
     def waiting(self) -> Mapping[str, str]:
-        """Code of what keeps a trust's files back, by trust."""
+        """The error code that blocks each trust's files, by trust."""
         return self._waiting
 
     async def run(self, only: str = "") -> int:
-        """Deliver what is not delivered, of one trust or of all; return how many steps were taken, 0 for nothing."""
+        """Deliver the pending files of one trust or all. Return the number of steps taken."""
         done = 0
         async with self._work.reading() as connection:
             unfinished = await outfiles.unfinished(connection)
@@ -67,7 +67,7 @@ class Delivery:
                 return 0
             self._waiting.pop(trust.vpd, None)
             try:
-                # Asked again: another replica may have delivered them, and ESR taken them away.
+                # Query again under the lock: another replica may have delivered them, and ESR collected them.
                 for file in await self._to_do(trust):
                     steps, delivered = await self._file(trust, file)
                     done += steps
@@ -93,7 +93,7 @@ class Delivery:
         return steps + 1, True
 
     async def _bring(self, trust: TrustConfig, file: OutFile) -> tuple[datetime | None, int]:
-        """Return when the file reached ESR's side, None while it has not, and how often something was put."""
+        """Return when the file reached ESR (None if it has not yet), and the number of files written."""
         remote = trust.esr.remote and bool(trust.esr.deliver_to)
         async with self._work.reading() as connection:
             if remote and (moment := await outfiles.arrived(connection, file, f"esr:{trust.esr.deliver_to}")):
@@ -109,7 +109,7 @@ class Delivery:
         return put
 
     async def _announce(self, file: OutFile, moment: datetime) -> bool:
-        """Tell of the next records of a delivered file; return whether there may be more."""
+        """Publish the next records of a delivered file. Return whether there may be more."""
         async with self._work.unit() as unit:
             sent = await outfiles.take_unannounced(unit.connection, file, moment, ANNOUNCED)
             for one in sent:
@@ -119,7 +119,7 @@ class Delivery:
         return len(sent) == ANNOUNCED
 
     async def _forget(self, trust: TrustConfig) -> None:
-        """Drop, once a day, the bytes of files whose retention is over."""
+        """Once a day, delete the content of files whose retention has ended."""
         now = self._work.clock.now()
         if self._forgot.get(trust.vpd) == now.toordinal():
             return
@@ -129,9 +129,9 @@ class Delivery:
 
 
 def put_once(path: Path, content: bytes) -> bool:
-    """Put a file where there is none; return False when the same stands there.
+    """Write a file unless an identical one exists, and return whether it was written.
 
-    Raises TransportConflictError when another does: what a name stood for is never written over.
+    Raises TransportConflictError if a different file has the name; it is never overwritten.
     """
     try:
         if path.exists():
@@ -147,7 +147,7 @@ def put_once(path: Path, content: bytes) -> bool:
 
 
 def tell_sent(unit: Unit, vpd: str, file: str, sent: Sent, moment: datetime) -> None:
-    """Tell that a record was sent in a file, and when."""
+    """Publish that a record was sent in a file."""
     event = events.CompletionSent(
         vpd=vpd,
         cause=Cause("", "", 0),

@@ -1,4 +1,4 @@
-"""The operator's desk for completions: send again, withdraw, give up, each written down with who and why."""
+"""Operator commands for completions: resend, withdraw and abandon. Each is audited."""
 
 from typing import Any, Final, Literal
 
@@ -14,13 +14,13 @@ from shared.db.unit import Work
 from shared.errors import DecisionError
 
 Verdict = Literal["withdraw", "restore", "settle", "reopen"]
-"""Of one completion: ESR is to give it back, or to hold it again; its case is given up, or taken up again."""
+"""Withdraw a completion from ESR or restore it; abandon its case (``settle``) or reopen it."""
 
 LISTED: Final = MOST_ROWS
 
 
 class CompletionDesk:
-    """Carries out and writes down what an operator decided. It takes effect with the next completion file."""
+    """Carries out and audits an operator's decisions. They take effect with the next completion file."""
 
     def __init__(self, work: Work, who: str) -> None:
         self._work = work
@@ -29,10 +29,10 @@ class CompletionDesk:
     async def resend(
         self, vpd: str, why: str, *, reference: str = "", file: str = "", code: str = ""
     ) -> dict[str, Any]:
-        """Have sent again what left under a reference, in a file, or was refused with a code, unless ESR loaded it.
+        """Resend the completions with a reference, in a file or refused with a code, unless ESR loaded them.
 
-        Where something of a completion was sent later, that counts and this does not. Raises DecisionError when nothing
-        is to be sent again, or not exactly one of the three is named.
+        Only a completion's newest item is considered. Raises DecisionError if there is nothing to resend, or unless
+        exactly one selector is given.
         """
         named = {name: one for name, one in (("reference", reference), ("file", file), ("code", code)) if one}
         if len(named) != 1:
@@ -49,9 +49,9 @@ class CompletionDesk:
     async def decide(
         self, vpd: str, verdict: Verdict, why: str, *, reference: str = "", person_id: str = "", key: str = ""
     ) -> dict[str, Any]:
-        """Decide on one completion, named by one of its references, or by person and key.
+        """Decide on one completion, identified by any of its references or by person and key.
 
-        Raises DecisionError for one that is not known, or of which this cannot be said as it stands.
+        Raises DecisionError if it is unknown or its state does not allow the decision.
         """
         async with self._work.unit() as unit:
             if reference:
@@ -66,7 +66,7 @@ class CompletionDesk:
         return {"decision": verdict, "person_id": person_id, "key": key, "state": done.state}
 
     async def wrote(self, vpd: str, why: str, day: int, completions: int) -> None:
-        """Write down that a file was asked for: for the cut-off of ``day`` (yyyymmdd), or 0 for now."""
+        """Audit a request to write a file, for the cut-off of ``day`` (yyyymmdd), or 0 for now."""
         async with self._work.unit() as unit:
             details = {"day": day, "completions": completions}
             await self._note(unit.connection, vpd, "completion-files", "write", why, details)
@@ -81,7 +81,7 @@ class CompletionDesk:
 async def open_cases(
     connection: AsyncConnection, vpd: str, *, person_id: str = "", key: str = "", limit: int = LISTED
 ) -> list[dict[str, Any]]:
-    """Return completions that need attention, in order of person and key, beyond the one named."""
+    """Return the completions that need attention, ordered by person and key, after the one given."""
     said = {"vpd": vpd, "person_id": person_id, "key": key, "limit": min(limit, LISTED)}
     cases = (await connection.execute(_OPEN, said)).mappings()
     return [{**case, **{key: about(case["code"])[key] for key in ("meaning", "advice")}} for case in cases]

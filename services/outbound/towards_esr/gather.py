@@ -1,6 +1,6 @@
-"""Gathers one completion file in one transaction: decides page by page, and writes what is to leave.
+"""Builds one completion file in one transaction, deciding on completions page by page.
 
-Memory grows with the bytes of the file only: completions are read in pages, and a record is kept as packed text.
+Memory grows only with the file's size: completions are read in pages and records are held packed.
 """
 
 from collections import Counter
@@ -37,12 +37,12 @@ KIND: Final = "CMP"
 PAGE: Final = 1_000
 
 TOLD: Final = ("withheld", "held_by_esr", "unsendable")
-"""States that are told of as withheld when they come about."""
+"""States that are published as withheld when a completion enters them."""
 
 
 @dataclass(slots=True)
 class Gathered:
-    """What one file takes up. ``left_over``: a limit kept something for the next file."""
+    """The records collected for one file. ``left_over`` means a limit deferred some to the next file."""
 
     written: int = 0
     left_over: bool = False
@@ -51,21 +51,21 @@ class Gathered:
     of_achievement: Counter[tuple[str, str]] = field(default_factory=Counter)
 
     def records(self) -> Iterator[tuple[str, Mapping[str, str]]]:
-        """Return the records as the writer wants them."""
+        """Yield the records in the form that the file writer takes."""
         for one in self.packed:
             columns: dict[str, str] = msgspec.msgpack.decode(one)
             yield (LOAD if len(columns) > 1 else WITHDRAW), columns
 
 
 class Gatherer:
-    """Gathers the files of one trust. The caller holds the trust's lock."""
+    """Builds one trust's completion files. The caller must hold the trust's lock."""
 
     def __init__(self, trust: TrustConfig, profile: Profile) -> None:
         self._trust = trust
         self._profile = profile
 
     async def file(self, unit: Unit, now: datetime, day: int) -> Gathered:
-        """Write the next file, if anything is to leave; ``day`` (yyyymmdd) is that of its cut-off, 0 on demand."""
+        """Write the next file if there is anything to send. ``day`` (yyyymmdd) is its cut-off, or 0 on demand."""
         last = await outfiles.last(unit.connection, self._trust.vpd)
         number = last.number + 1 if last else self._trust.completions.first_sequence
         run = run_after(last.current_run if last else None, now)
@@ -134,7 +134,7 @@ class Gatherer:
     def _make(
         self, case: Case, following: Next, change: Change, found: Gathered, today: date
     ) -> tuple[Record | None, Next]:
-        """Make the record of a step, with its reference; or say that no file can carry it."""
+        """Build a step's record and reference, or mark the completion unsendable if the record is invalid."""
         own = following.reference or reference(self._trust.vpd, found.reference + 1)
         record = _record(case, following, change, own)
         if change == "withdrawal":
@@ -169,16 +169,16 @@ def _record(case: Case, following: Next, change: Change, own: str) -> Record:
 
 
 def run_after(last: datetime | None, now: datetime) -> datetime:
-    """Return the end of a file's window, UK local time: now, but always later than the end of the last one.
+    """Return the end of a file's window in UK local time: now, but always after the previous end.
 
-    In October an hour of local time comes twice, and a clock may be put back: then the window is a second long.
+    In October an hour repeats, and a clock may be put back. The window is then one second long.
     """
     local = now.replace(tzinfo=None, microsecond=0)
     return local if last is None or local > last else last + timedelta(seconds=1)
 
 
 def _tell(unit: Unit, vpd: str, case: Case, following: Next) -> None:
-    """Tell of what is not sent, once for each reason."""
+    """Publish that a completion is withheld, once for each reason."""
     if (following.state, following.code) == (case.state, case.code):
         return
     if following.state not in TOLD:
@@ -202,7 +202,7 @@ def tell_withheld(
     cause: Mapping[str, Any] | None,
     person_revision: int = 0,
 ) -> None:
-    """Tell that a completion is not sent, and why. ``cause``: as the completion came with it."""
+    """Publish that a completion is withheld, and why. ``cause`` is the completion's own cause."""
     said = Cause(**cause) if cause else Cause("", "", 0)
     withheld = events.CompletionWithheld(
         vpd=vpd, cause=said, person_id=person_id, key=key, revision=revision, code=code

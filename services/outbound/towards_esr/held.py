@@ -1,6 +1,6 @@
-"""What of a completion stands with ESR, as far as its answers tell. No I/O here.
+"""Works out what ESR holds of a completion from its confirmations. No I/O.
 
-ESR's answers may be missing, late or doubled, so this is worked out anew from all items of a completion each time.
+Confirmations may be missing, late or duplicated, so this is recomputed from all of the completion's items.
 """
 
 from collections.abc import Mapping, Sequence
@@ -20,7 +20,7 @@ NOT_LOADED: Final = "B213"
 
 @dataclass(frozen=True, slots=True)
 class Item:
-    """One record in one completion file, in the order in which the records of a completion left."""
+    """One record in a completion file. A completion's items are listed in the order they were sent."""
 
     reference: str
     change: Change
@@ -30,15 +30,15 @@ class Item:
     code: str = ""
     esr_record_id: str = ""
     overdue_since: date | None = None
-    """Day on which its answer was due, once that has been told."""
+    """The date its confirmation was due, once it is reported overdue."""
     written_on: date = date.min
     person_revision: int = 0
     person: Mapping[str, str] = field(default_factory=dict)
-    """The columns that named the person; empty when that was not kept."""
+    """The columns that identified the person, or empty if they were not stored."""
 
     @property
     def open(self) -> bool:
-        """Whether ESR has not answered it."""
+        """Whether ESR has not confirmed or refused it yet."""
         return self.state in ("written", "sent")
 
     @property
@@ -48,12 +48,11 @@ class Item:
 
 
 def loaded(items: Sequence[Item]) -> dict[str, Content]:
-    """Return what ESR holds of the completion under references of ours, oldest first.
+    """Return what ESR holds of the completion under our references, oldest first.
 
-    A correction takes the place of what it replaces only as such: ESR reads one that is marked as a resend as new where
-    it never saw the first, so what that replaces may stand beside it until it is taken back. B208 says that the same is
-    held already, in the record it names; B209 that a newer one is held, and nothing was loaded; B213 that ESR holds
-    nothing under the reference that was to be replaced or taken back.
+    Only a correction removes the record it replaces. ESR treats a resend as new if it never saw the original, so the
+    replaced record may remain until it is withdrawn. B208: the same is already held, in the record named. B209: a newer
+    one is held and nothing was loaded. B213: ESR has nothing under the reference to replace or withdraw.
     """
     found: dict[str, Content] = {}
     records: dict[str, str] = {}
@@ -70,10 +69,10 @@ def loaded(items: Sequence[Item]) -> dict[str, Content]:
 
 
 def doubtful(items: Sequence[Item]) -> dict[str, Item]:
-    """Return what ESR may hold although it never said so, oldest first, as the newest item of each reference.
+    """Return the newest item of each reference that ESR may hold without having confirmed it, oldest first.
 
-    One sending has no answer, and the next was refused for its file or form: of the first that says nothing. Refused
-    by a rule it was not held, as ESR knows what it loaded under a reference before it looks at the rules.
+    A resend refused for its file or format says nothing about an unconfirmed earlier send. A refusal by a business rule
+    proves it was not held, because ESR checks for a known reference before the rules.
     """
     found: dict[str, Item] = {}
     gone = {reference for item in items for reference in _gone(item)}
@@ -88,8 +87,9 @@ def doubtful(items: Sequence[Item]) -> dict[str, Item]:
 
 
 def perhaps_gone(items: Sequence[Item]) -> set[str]:
-    """Return references that ESR may hold no more: a correction or withdrawal of them has no answer, whatever was said
-    of its repeat.
+    """Return references that ESR may no longer hold, because a correction or withdrawal is unconfirmed.
+
+    The response to any resend of it makes no difference.
     """
     silent = [item for item in items if item.open]
     replaced = {item.replaces for item in silent if item.change == "correction"}
@@ -97,7 +97,7 @@ def perhaps_gone(items: Sequence[Item]) -> set[str]:
 
 
 def is_its_own(reference: str, items: Sequence[Item]) -> bool:
-    """Whether ESR said that it made a record for the reference. B208 may speak of the record of another one of ours."""
+    """Whether ESR confirmed creating a record for the reference. B208 may name another reference's record."""
     return any(
         item.reference == reference and item.loads and item.state == "confirmed" and item.code != SAME_HELD
         for item in items
@@ -105,13 +105,13 @@ def is_its_own(reference: str, items: Sequence[Item]) -> bool:
 
 
 def stand_apart(one: str, other: str, items: Sequence[Item]) -> bool:
-    """Whether ESR named a record for each of two references, and not the same."""
+    """Whether ESR named different records for two references."""
     named = {item.reference: item.esr_record_id for item in items if item.loads and item.state == "confirmed"}
     return bool(named.get(one) and named.get(other)) and named[one] != named[other]
 
 
 def _gone(item: Item) -> set[str]:
-    """Return the references that ESR's answer to an item says it does not hold, or holds no more."""
+    """Return the references that an item's confirmation shows ESR does not hold, or no longer holds."""
     unknown = item.state == "rejected" and item.code == NOT_LOADED
     if not item.loads:
         return {item.reference} if unknown or item.state == "confirmed" else set()
@@ -120,9 +120,9 @@ def _gone(item: Item) -> set[str]:
 
 
 def unanswered(items: Sequence[Item]) -> int:
-    """Return how often the newest item has been sent without an answer; 0 when there is one.
+    """Return how often the newest item has been sent without a confirmation, or 0 if it has one.
 
-    An answer to an earlier sending of the same says as much as one to the newest, if it is that ESR did as asked.
+    A successful confirmation of an earlier send of the same item also counts.
     """
     if not items or not items[-1].open:
         return 0

@@ -1,6 +1,6 @@
-"""The SQL by which events become what should stand with ESR, and what ESR said of it. All of it commutes.
+"""Stores events as the desired state of completions and ESR's confirmations. All updates commute.
 
-Whatever changes something about a completion has it decided on again: ``look_on`` is set to the first of all days.
+Any change to a completion requeues it for a decision by setting ``look_on`` to the earliest date.
 """
 
 from collections.abc import Mapping, Sequence
@@ -19,7 +19,7 @@ WANTED: Final = (events.CertificationCompleted, events.CertificationWithdrawn)
 async def note_wanted(
     connection: AsyncConnection, said: Sequence[events.CertificationCompleted | events.CertificationWithdrawn]
 ) -> None:
-    """Keep the newest word about each completion, also when it has left already."""
+    """Store each completion's latest revision, even if it has already been sent."""
     newest: dict[tuple[str, ...], dict[str, Any]] = {}
     for event in sorted(said, key=lambda one: one.revision):
         key = (event.vpd, event.person_id, event.key)
@@ -33,7 +33,7 @@ async def note_wanted(
 
 
 async def note_answers(connection: AsyncConnection, said: Sequence[events.CompletionAnswer]) -> None:
-    """Note ESR's newest answer to each item, whether or not it is known yet that the item was delivered."""
+    """Store ESR's latest confirmation of each item, even if its delivery is not recorded yet."""
     newest: dict[tuple[str, ...], events.CompletionAnswer] = {}
     for event in sorted(said, key=lambda one: one.revision):
         newest[event.vpd, event.reference, event.sent_file] = event
@@ -50,7 +50,7 @@ async def note_answers(connection: AsyncConnection, said: Sequence[events.Comple
 
 
 async def note_overdue(connection: AsyncConnection, said: Sequence[events.ConfirmationOverdue]) -> None:
-    """Note that answers are late. One that has come meanwhile counts all the same."""
+    """Mark items as overdue. A confirmation that has arrived meanwhile still takes precedence."""
     rows: dict[tuple[str, ...], Mapping[str, Any]] = {
         (one.vpd, one.reference, one.sent_file): {"due_at": one.due_at} for one in said
     }
@@ -60,7 +60,7 @@ async def note_overdue(connection: AsyncConnection, said: Sequence[events.Confir
 async def _note(
     connection: AsyncConnection, statement: TextClause, rows: Mapping[tuple[str, ...], Mapping[str, Any]]
 ) -> None:
-    """Note something of items; then show where their completions stand, as their newest items tell."""
+    """Update items, then refresh their completions' states from their newest items."""
     if not rows:
         return
     ordered = sorted(rows)
@@ -73,12 +73,12 @@ async def _note(
     if touched:
         names = ("vpd", "person_id", "key")
         said = {name: list(column) for name, column in zip(names, zip(*touched, strict=True), strict=True)}
-        await connection.execute(_LOCK, said)  # the next statement sees what others noted before they let go
+        await connection.execute(_LOCK, said)  # the next statement then sees other transactions' committed changes
         await connection.execute(_STANDS, said)
 
 
 async def note_file_answers(connection: AsyncConnection, said: Sequence[events.CompletionFileAnswered]) -> None:
-    """Note what ESR said of whole files: the newest counts, and that it had a file before says nothing of it."""
+    """Store file confirmations. The newest wins, but DUPLICATE never replaces another status."""
     newest: dict[tuple[str, ...], Mapping[str, Any]] = {}
     for event in sorted(said, key=_weight):
         newest[event.vpd, event.sent_file] = {
@@ -94,7 +94,7 @@ def _weight(event: events.CompletionFileAnswered) -> tuple[bool, int, str]:
 
 
 async def look_again(connection: AsyncConnection, said: Sequence[events.PersonEvent]) -> None:
-    """Have decided again what may wait for news of a person."""
+    """Requeue completions that may be waiting for a change to their person."""
     rows: dict[tuple[str, ...], Mapping[str, Any]] = {(one.vpd, one.person.person_id): {} for one in said}
     await upsert(connection, _PEOPLE, rows, ("vpd", "person_id"))
 

@@ -1,7 +1,7 @@
-"""Keeps the numbers of completion files and of references from going back when the database does.
+"""Stops file numbers and references from being reused after the database is restored.
 
-A file that left and that the database does not know shows that it was restored from a backup. Then the count goes on
-after that file. How many references were used meanwhile nobody can tell, so as many are passed over as there may be.
+A sent file that the database lacks shows that it was restored from a backup, so numbering continues after that file.
+The references used meanwhile are unknown, so the maximum possible number is skipped.
 """
 
 import asyncio
@@ -26,18 +26,18 @@ from shared.esr.profile import Profile
 from shared.transport.departed import Departed, departed, last_departure, note_departure
 
 REFERENCES: Final = 1_000_000
-"""More than a file can hold (``completions.rows_per_file``), so more than were used for one that is forgotten."""
+"""More than a file can hold (``completions.rows_per_file``), so more than any lost file used."""
 
 RULE: Final = "rule"
 
 LOCK: Final = "completions"
-"""Who holds it for a trust writes its files, and nobody else counts meanwhile."""
+"""The lock for writing a trust's files and advancing its counters."""
 
 log = structlog.get_logger(__name__)
 
 
 class Numbers:
-    """Raises the numbers of every trust."""
+    """Advances every trust's file numbers and references."""
 
     def __init__(self, work: Work, trusts: Sequence[TrustConfig], profiles: Mapping[str, Profile], files: Path) -> None:
         self._work = work
@@ -46,20 +46,21 @@ class Numbers:
         self._unseen = set(self._profiles)
 
     async def look_once(self) -> None:
-        """Compare folders and database when the process has begun, so that a restore is told of at once."""
+        """Compare the folders with the database once after startup, so that a restore is reported at once."""
         for vpd in sorted(self._unseen):
             async with trust_lock(self._work.engine, LOCK, vpd) as free:
-                if free:  # else a file is being written, and whoever writes it has looked
+                if free:  # otherwise a file is being written, and its writer has already checked
                     async with self._work.engine.begin() as connection:
                         await self.catch_up(connection, vpd)
             self._unseen.discard(vpd)
 
     async def catch_up(self, connection: AsyncConnection, vpd: str) -> None:
-        """Go on after the last file that left, if the database has forgotten it. The caller holds the trust's lock.
+        """Continue after the last file sent, if the database lacks it. The caller must hold the trust's lock.
 
         Raises StorageUnavailableError.
         """
-        # The folder first: a file is committed before it appears there, so a replica's newest is known by then.
+        # Read the folder first: a file is committed before it appears there, so the database then has any replica's
+        # newest.
         left = await asyncio.to_thread(last_departure, self._files / vpd, self._profiles[vpd], KIND)
         if left is None or not await _go_on_after(connection, vpd, left, self._work.clock.now()):
             return
@@ -68,9 +69,9 @@ class Numbers:
         await self._note(connection, vpd, left, RULE, why)
 
     async def go_on_after(self, vpd: str, name: str, until: datetime | None, who: str, why: str) -> dict[str, Any]:
-        """Go on after the file that ESR had last, as an operator says. ``until``: the end of its window.
+        """Continue after the file that an operator says ESR last received. ``until`` is the end of its window.
 
-        Raises DecisionError for what is no file that is counted, or one whose number is passed already.
+        Raises DecisionError if the name is not a numbered file, or its number is already used.
         """
         left, kind = self._left(vpd, name, until)
         now = self._work.clock.now()
@@ -80,7 +81,7 @@ class Numbers:
             if kind == KIND and not await _go_on_after(connection, vpd, left, now):
                 raise DecisionError("the next file has a higher number than that already; numbers never go back")
             await self._note(connection, vpd, left, who, why)
-            # ``ingest`` counts the confirmations, and looks here before it writes the next.
+            # ``ingest`` numbers the confirmations, and checks this record before writing the next.
             await asyncio.to_thread(note_departure, self._files / vpd, kind, left)
         return {"last_file": left.name, "next_number": left.number + 1}
 
@@ -99,7 +100,7 @@ class Numbers:
 
 
 async def _go_on_after(connection: AsyncConnection, vpd: str, left: Departed, now: datetime) -> bool:
-    """Note a file that the database does not know; return False when it knows it, or a later one."""
+    """Record a file that the database lacks. Return False if it already has this file or a later one."""
     last = await outfiles.last(connection, vpd)
     forgotten = left.number - (last.number if last else 0)
     if forgotten <= 0 or not await outfiles.add_forgotten(connection, vpd, left, now):

@@ -1,4 +1,4 @@
-"""The SQL of completion files and of the records in them."""
+"""Queries for completion files and their records."""
 
 import hashlib
 from collections.abc import Sequence
@@ -31,7 +31,7 @@ class OutFile:
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """A record that is to be written: what the table keeps of it."""
+    """The stored fields of a record that is about to be written."""
 
     person_id: str
     key: str
@@ -64,7 +64,7 @@ async def last(connection: AsyncConnection, vpd: str) -> OutFile | None:
 
 
 async def add(connection: AsyncConnection, file: OutFile, content: bytes, *, records: int, day: int) -> None:
-    """Keep a new file; ``day`` (yyyymmdd) is that of the cut-off it was written for, 0 for none."""
+    """Store a new file. ``day`` (yyyymmdd) is its cut-off, or 0 for none."""
     await connection.execute(
         insert(OUTFILES).values(
             vpd=file.vpd,
@@ -80,7 +80,7 @@ async def add(connection: AsyncConnection, file: OutFile, content: bytes, *, rec
 
 
 async def add_forgotten(connection: AsyncConnection, vpd: str, left: Departed, moment: datetime) -> bool:
-    """Keep a file that left and that the database has forgotten, without its content; return False when it is there."""
+    """Record, without content, a sent file that the database lacks. Return False if it already exists."""
     row = insert(OUTFILES).values(
         vpd=vpd,
         number=left.number,
@@ -95,7 +95,7 @@ async def add_forgotten(connection: AsyncConnection, vpd: str, left: Departed, m
 async def add_records(
     connection: AsyncConnection, file: OutFile, first: int, records: Sequence[Record], moment: datetime
 ) -> None:
-    """Keep records under their positions in the file, the first of them at ``first``."""
+    """Store records at consecutive positions in the file, starting at ``first``."""
     if not records:
         return
     await connection.execute(
@@ -123,12 +123,12 @@ async def add_records(
 
 
 async def unfinished(connection: AsyncConnection) -> set[str]:
-    """Return the trusts with files that are not delivered, or not told of to the end."""
+    """Return the trusts with files that are undelivered or not fully published."""
     return set(await connection.scalars(select(OUTFILES.c.vpd).distinct().where(~OUTFILES.c.announced)))
 
 
 async def to_do(connection: AsyncConnection, vpd: str) -> list[OutFile]:
-    """Return the trust's files that are not delivered, or not told of to the end, oldest first."""
+    """Return the trust's files that are undelivered or not fully published, oldest first."""
     query = select(*_HEAD).where(OUTFILES.c.vpd == vpd, ~OUTFILES.c.announced).order_by(OUTFILES.c.number)
     return [OutFile(*row) for row in await connection.execute(query)]
 
@@ -140,19 +140,19 @@ async def content(connection: AsyncConnection, file: OutFile) -> bytes:
 
 
 async def arrived(connection: AsyncConnection, file: OutFile, folder: str) -> datetime | None:
-    """Return when the other side was noted to hold a file; ``folder`` is the deliverer's name for the place."""
+    """Return when a file's remote delivery was recorded. ``folder`` is the deliverer's key for the target."""
     said = {"vpd": file.vpd, "folder": folder, "name": file.name, "sha256": file.sha256}
     moment: datetime | None = await connection.scalar(_ARRIVED, said)
     return moment
 
 
 async def mark_delivered(connection: AsyncConnection, file: OutFile, moment: datetime) -> None:
-    """Note when a file was delivered; the first word counts."""
+    """Record when a file was delivered, unless that is already recorded."""
     await connection.execute(_one(file).where(OUTFILES.c.delivered_at.is_(None)).values(delivered_at=moment))
 
 
 async def take_unannounced(connection: AsyncConnection, file: OutFile, moment: datetime, rows: int) -> list[Sent]:
-    """Mark the next records of a delivered file as sent at ``moment``, and return them in file order."""
+    """Mark the next records of a delivered file as sent at ``timestamp``, and return them in file order."""
     said: dict[str, Any] = {"vpd": file.vpd, "file": file.name}
     first = await connection.scalar(_FIRST, said)
     if first is None:
@@ -168,12 +168,12 @@ async def take_unannounced(connection: AsyncConnection, file: OutFile, moment: d
 
 
 async def mark_announced(connection: AsyncConnection, file: OutFile) -> None:
-    """Note that everything of a file has been told."""
+    """Record that all of a file's records have been published."""
     await connection.execute(_one(file).values(announced=True))
 
 
 async def forget(connection: AsyncConnection, vpd: str, before: datetime) -> int:
-    """Drop the bytes of files that were delivered before a moment; their names and checksums stay. Return how many."""
+    """Delete the content of files delivered before a time, keeping names and checksums. Return how many."""
     done = await connection.execute(
         update(OUTFILES)
         .where(OUTFILES.c.vpd == vpd, OUTFILES.c.announced, OUTFILES.c.delivered_at < before)
@@ -209,7 +209,7 @@ _TAKE: Final = text(
     "WHERE vpd = :vpd AND sent_file = :file AND position >= :first AND position < :end AND sent_at IS NULL "
     "RETURNING position, reference, person_id, key, change, replaces, content"
 )
-"""By a range of positions: a join with the rows chosen would be planned by guesses, before the table is analysed."""
+"""Selects by a range of positions, because a join would be planned badly before the table is analysed."""
 
 _SENT: Final = text(
     "UPDATE outbound.completions c SET state = 'sent' FROM unnest(CAST(:person_id AS text[]), CAST(:key AS text[])) "

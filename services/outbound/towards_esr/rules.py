@@ -1,4 +1,4 @@
-"""What is next for a completion: the one decision that everything towards ESR follows. No I/O here."""
+"""Decides the next step for a completion. Everything sent to ESR follows from this. No I/O."""
 
 from collections.abc import Mapping, Sequence
 from datetime import date, timedelta
@@ -15,10 +15,10 @@ LEFT: Final = ("leaver", "out_of_scope")
 
 
 def decide(wanted: Wanted, items: Sequence[Item], person: Whose | None, policy: CompletionPolicy, day: date) -> Next:
-    """Decide what is next. ``items``: all of this completion, in the order in which they left.
+    """Decide the next step, given all of a completion's items in the order they were sent.
 
-    ``person`` is None while ESR has told us nothing of them. There is never more than one question open: what ESR has
-    not answered is waited for, or sent again, before anything else is said.
+    ``person`` is None until ESR has sent the person. At most one item is ever unconfirmed: it is awaited or resent
+    before anything else is sent.
     """
     if times := unanswered(items):
         found = _unanswered(wanted, items[-1], times, policy, day)
@@ -45,7 +45,7 @@ def _unanswered(wanted: Wanted, last: Item, times: int, policy: CompletionPolicy
 
 
 def _towards(wanted: Wanted, items: Sequence[Item]) -> Next:
-    """Return the step that brings ESR to where it should be, whether or not it has been tried."""
+    """Return the step that brings ESR to the desired state, whether or not it has been tried before."""
     held, maybe = loaded(items), doubtful(items)
     stand = {one: item.content for one, item in maybe.items() if one not in held} | held
     if not wanted.stands:
@@ -80,7 +80,7 @@ def _back(reference: str, stand: Mapping[str, Content]) -> Next:
 
 
 def _again(last: Item) -> Next:
-    """Repeat an item: a withdrawal has no mark for it, a completion is marked as a resend."""
+    """Return the step that repeats an item. A completion is marked as a resend; a withdrawal has no such mark."""
     change: Change = "resend" if last.loads else "withdrawal"
     return Next("waiting", change, content=last.content, reference=last.reference, replaces=last.replaces)
 
@@ -90,12 +90,12 @@ def _warning(items: Sequence[Item]) -> str:
 
 
 def _says_enough(last: Item, content: Content) -> bool:
-    """Whether ESR said that it holds as much already, in a record that is none of ours."""
+    """Whether ESR confirmed that it already holds the achievement, in a record that is not ours."""
     return last.loads and last.state == "confirmed" and last.content.achievement == content.achievement
 
 
 def _is_same(found: Next, last: Item) -> bool:
-    """Whether the step is what ESR refused: there has to be a reason to try it again."""
+    """Whether the step repeats the item that ESR refused, and so needs a reason to be retried."""
     if found.change == "withdrawal":
         return not last.loads and last.reference == found.reference
     if found.change == "resend":
@@ -104,7 +104,7 @@ def _is_same(found: Next, last: Item) -> bool:
 
 
 def _refused(wanted: Wanted, last: Item, person: Whose | None, day: date) -> Next:
-    """Decide on what ESR refused and is still wanted unchanged; ``shared.answers.remedies`` tells what can mend it."""
+    """Decide on a refused item that is still desired unchanged. ``shared.answers.remedies`` says what can fix it."""
     mends = remedy(last.code)
     if wanted.asked:
         return _again(last)
@@ -125,7 +125,7 @@ def _is_news(person: Whose, last: Item) -> bool:
 
 
 def _on_its_day(last: Item, day: date) -> Next:
-    """B206: ESR holds the day for one that is to come. Once it has passed, and not twice."""
+    """Handle B206 (ESR considers the date to be in the future): resend once, after the date has passed."""
     achieved = date.fromisoformat(last.content.achieved_on)
     if last.written_on > achieved:
         return Next("rejected", code=last.code, waits_for="operator")
@@ -137,7 +137,7 @@ def _on_its_day(last: Item, day: date) -> Next:
 def _admitted(
     found: Next, wanted: Wanted, items: Sequence[Item], person: Whose | None, policy: CompletionPolicy, day: date
 ) -> Next:
-    """Let a step be taken, or say why not: whom ESR is told of, and when it is told for the first time."""
+    """Return the step, or hold it back because of who the person is or the delay before a first send."""
     if found.change == "withdrawal":
         return found
     if wanted.held_by_esr and not items:
@@ -155,7 +155,7 @@ def _admitted(
 
 
 def _withheld(person: Whose, policy: CompletionPolicy) -> str:
-    """Return why ESR is not told of this person: non-staff never, who has left by the trust's policy."""
+    """Return the code for withholding this person's completions: always for non-staff, by policy for leavers."""
     if person.state == "non_staff":
         return "O101"
     return "O102" if person.state in LEFT and policy.leavers == "withhold" else ""

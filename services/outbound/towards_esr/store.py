@@ -1,4 +1,4 @@
-"""The SQL of completions on their way to ESR: which have to be decided on, and what was decided."""
+"""Queries for completions bound for ESR: those awaiting a decision, and the decisions made."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -18,7 +18,7 @@ from shared.clock import LONDON
 from shared.events import Person
 
 NOW: Final = date.min
-"""``look_on`` of what has to be decided on at the next file, whatever the day."""
+"""The ``look_on`` value that means: decide at the next file, whatever the day."""
 
 Key = tuple[str, str]
 """(person ID, key) within the trust."""
@@ -26,7 +26,7 @@ Key = tuple[str, str]
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """A completion that has to be decided on, with everything that the decision rests on."""
+    """A completion awaiting a decision, with all the inputs to it."""
 
     person_id: str
     key: str
@@ -41,16 +41,16 @@ class Case:
 
     @property
     def whose(self) -> Whose | None:
-        """The person as the rules see them; None while ESR has told us nothing of them."""
+        """The person as the rules need them, or None until ESR has sent the person."""
         if self.person is None or not self.person.last_name:
             return None
         return Whose(self.person.state, self.person.revision, person_columns(self.person))
 
 
 async def due(connection: AsyncConnection, vpd: str, day: date, after: Key, rows: int) -> list[Key]:
-    """Lock and return the next completions that have to be decided on, in order of their key.
+    """Lock and return the next completions awaiting a decision, in key order.
 
-    They are read by another statement, so that it sees whatever was written before the lock was had.
+    A separate statement loads them, so that it sees everything committed before the lock was acquired.
     """
     said = {"vpd": vpd, "day": day, "person_id": after[0], "key": after[1], "rows": rows}
     return [(row.person_id, row.key) for row in await connection.execute(_DUE, said)]
@@ -85,7 +85,7 @@ def _case(row: RowMapping) -> Case:
 
 
 def item_of(row: Mapping[str, Any]) -> Item:
-    """Return a row of the table ``items``, read as JSON."""
+    """Convert a row of the ``items`` table, read as JSON."""
     late = row["overdue_since"]
     return Item(
         reference=row["reference"],
@@ -103,7 +103,7 @@ def item_of(row: Mapping[str, Any]) -> Item:
 
 
 async def save(connection: AsyncConnection, vpd: str, decided: Sequence[tuple[Case, Next]]) -> None:
-    """Note where completions stand now, and when to decide again. The caller holds their locks."""
+    """Store completions' new states and next decision dates. The caller must hold their locks."""
     if not decided:
         return
     await connection.execute(
@@ -134,7 +134,7 @@ async def set_counter(connection: AsyncConnection, vpd: str, name: str, value: i
 
 
 async def look_again(connection: AsyncConnection, vpd: str, states: Sequence[str]) -> int:
-    """Have completions in some states decided on at the next file: the trust's policy is another."""
+    """Requeue the completions in these states for the next file, after a change of policy."""
     return (await connection.execute(_LOOK_AGAIN, {"vpd": vpd, "state": list(states)})).rowcount
 
 
@@ -145,7 +145,7 @@ _DUE: Final = text(
     "ORDER BY c.person_id, c.key LIMIT :rows FOR UPDATE OF c"
 )
 
-# OFFSET 0 has each row looked up by its key, also where the planner has no figures of a table yet.
+# OFFSET 0 forces a lookup by key for each row, even before the table has statistics.
 _CASES: Final = text("""
 SELECT c.person_id, c.key, c.revision, c.content, c.withdrawn, c.barred, c.given_up, c.asked, c.state, c.code,
     a.person,

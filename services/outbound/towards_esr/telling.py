@@ -1,4 +1,4 @@
-"""What went to ESR and what did not, told again as it stands."""
+"""Republishes the current state of sent and withheld completions."""
 
 from typing import Final
 
@@ -17,7 +17,7 @@ _APART: Final = "\x1f"
 
 
 async def tell_items(unit: Unit, vpd: str, after: str, limit: int) -> str:
-    """Tell records that were sent and that ESR has not answered, by file and position."""
+    """Publish a page of sent but unconfirmed records, ordered by file and position."""
     key = (ITEMS.c.sent_file, ITEMS.c.position)
     query = select(ITEMS).where(ITEMS.c.vpd == vpd, ITEMS.c.state == "sent", ITEMS.c.sent_at.is_not(None))
     if after:
@@ -32,7 +32,7 @@ async def tell_items(unit: Unit, vpd: str, after: str, limit: int) -> str:
 
 
 async def tell_kept_back(unit: Unit, vpd: str, after: str, limit: int) -> str:
-    """Tell completions that are not sent, and why, by person and key."""
+    """Publish a page of withheld completions with their reasons, ordered by person and key."""
     key = (COMPLETIONS.c.person_id, COMPLETIONS.c.key)
     query = select(COMPLETIONS).where(COMPLETIONS.c.vpd == vpd, COMPLETIONS.c.state.in_(TOLD))
     if after:

@@ -1,4 +1,4 @@
-"""The terms in which it is decided what is next for a completion. No I/O here."""
+"""The inputs and result of deciding a completion's next step. No I/O."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -12,30 +12,30 @@ NOTHING: Final = Content()
 
 State = Literal["waiting", "withheld", "written", "sent", "confirmed", "rejected", "unsendable", "held_by_esr",
                 "withdrawn", "overdue", "settled"]  # fmt: skip
-"""Where a completion stands. ``settled``: an operator gave it up."""
+"""A completion's state. ``settled`` means that an operator abandoned it."""
 
 WaitsFor = Literal["", "answer", "person", "content", "day", "operator"]
 
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """What should stand with ESR, and what operators said of it."""
+    """What ESR should hold, and any operator decisions about it."""
 
     content: Content
     stands: bool = True
-    """Whether ESR should hold it: the LMS did not take it back, and no operator did."""
+    """Whether ESR should hold it: neither the LMS nor an operator has withdrawn it."""
     given_up: bool = False
     asked: bool = False
     """An operator wants the last item sent again."""
     held_by_esr: bool = False
-    """ESR told us of the same achievement: its own, as long as nothing was sent."""
+    """ESR reported the same achievement. If nothing was sent yet, that is ESR's own record."""
     after_another: bool = False
-    """ESR has yet to give back another completion of the same competence that is as new: it would refuse this one."""
+    """ESR would refuse this until it withdraws another, at least as new, completion of the same competence."""
 
 
 @dataclass(frozen=True, slots=True)
 class Whose:
-    """The person, as last told: ``columns`` name them in a record."""
+    """The person's latest state. ``columns`` identify them in a record."""
 
     state: PersonState
     revision: int
@@ -44,10 +44,10 @@ class Whose:
 
 @dataclass(frozen=True, slots=True)
 class Next:
-    """What is to be sent now (``change``), or why nothing is, and where the completion stands then.
+    """The record to send now (``change``) or why none is sent, and the completion's resulting state.
 
-    ``reference`` is that of what is repeated or taken back, empty for one that is to be made. ``look_on``: day on which
-    to decide again although nothing has happened.
+    ``reference`` identifies the item to resend or withdraw, and is empty for a new one. ``look_on`` is the date to
+    decide again even without a new event.
     """
 
     state: State

@@ -1,1 +1,1 @@
-"""Who a person is on a business day, derived from all that was said of them. No I/O here."""
+"""Derives a person's state on a business day from all of their facts. No I/O."""

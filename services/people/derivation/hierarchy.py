@@ -1,4 +1,4 @@
-"""Organisations and positions as they are on a business day, derived from all that ESR has said. No I/O here."""
+"""Derives organisations and positions on a business day from ESR's facts. No I/O."""
 
 from collections.abc import Mapping, Sequence
 from datetime import date, timedelta
@@ -23,12 +23,12 @@ class Item(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
 
     @property
     def shown(self) -> tuple[str, str, bool]:
-        """What is told of it to others; the rest reaches them through the people who stand in it."""
+        """The fields published in hierarchy events. The others are published with the people in the unit."""
         return (self.name, self.parent, self.active)
 
 
 class Place(msgspec.Struct, frozen=True, gc=False):
-    """An item as derived: the newest line it rests on, and the next day on which it may change by itself."""
+    """A derived item, with its newest source line and the next day on which it may change without a file."""
 
     item: Item
     version: Version
@@ -36,7 +36,7 @@ class Place(msgspec.Struct, frozen=True, gc=False):
 
 
 Places = Mapping[tuple[str, str], Place]
-"""Places by kind and key."""
+"""Org units by kind and key."""
 
 NOWHERE: Final[Places] = {}
 
@@ -44,7 +44,7 @@ NOWHERE: Final[Places] = {}
 def derive_place(kind: str, facts: Sequence[Fact], day: date) -> Place:
     """Derive an organisation or a position from its live facts as of ``day``.
 
-    Of overlapping slices the one that began last speaks. One that has ended keeps its name.
+    Of overlapping slices, the latest to start wins. A unit that has ended keeps its name.
     """
     slices = of_kind(facts, "position", PositionSlice) if kind == "position" else []
     organisations = of_kind(facts, "organisation", Organisation) if kind == "organisation" else []
@@ -60,7 +60,7 @@ def derive_place(kind: str, facts: Sequence[Fact], day: date) -> Place:
 
 
 def _rank(start: date, end: date, day: date) -> tuple[bool, bool, int]:
-    """In force before over, over before not begun; the latest start of those, the earliest of what is yet to begin."""
+    """Rank slices: current, then ended, then future. The latest start wins, or the earliest among future ones."""
     begun = start <= day
     return (begun and day <= end, begun, start.toordinal() if begun else -start.toordinal())
 

@@ -1,4 +1,4 @@
-"""Which assignments are in force, which of them stands for the person, and what jobs they are. No I/O here."""
+"""Selects a person's current assignments and main assignment, and converts them to jobs. No I/O."""
 
 from collections.abc import Sequence
 from datetime import date
@@ -12,7 +12,7 @@ NOTHING = Item()
 
 
 def in_force(assignments: Sequence[AssignmentSlice], day: date) -> list[AssignmentSlice]:
-    """Return one slice for each assignment in force on ``day``: of overlapping ones the one that began last."""
+    """Return one slice for each assignment active on ``day``. Of overlapping slices, the latest to start wins."""
     found: dict[str, AssignmentSlice] = {}
     for one in sorted(assignments, key=lambda one: one.effective_start):
         if one.effective_start <= day <= one.effective_end:
@@ -21,7 +21,7 @@ def in_force(assignments: Sequence[AssignmentSlice], day: date) -> list[Assignme
 
 
 def main_of(live: Sequence[AssignmentSlice], state: str) -> AssignmentSlice | None:
-    """The assignment that stands for the person: flagged primary, else the latest start (ESR's primary rule)."""
+    """Return the main assignment: the one flagged primary, or else the latest to start (ESR's primary rule)."""
     wanted = [one for one in live if (one.in_scope_application if state == "applicant" else one.employs)]
     flagged = [one for one in wanted if one.flagged]
     chosen = flagged if len(flagged) == 1 else wanted
@@ -34,31 +34,31 @@ def jobs_of(
     assignments: Sequence[AssignmentSlice],
     places: Places,
 ) -> tuple[Job, ...]:
-    """Return an employee's assignments in force as jobs, the one that stands for the person first."""
+    """Return an employee's active assignments as jobs, the main one first."""
     employing = sorted((one for one in live if one.employs), key=lambda one: (one is not main, one.assignment_id))
     return tuple(_job(one, one is main, assignments, places) for one in employing)
 
 
 def position_name(one: AssignmentSlice, places: Places) -> str:
-    """The post's name as the position itself has it; the copy on the assignment may be older."""
+    """Return the name from the position record, because the assignment's copy may be older."""
     return item_of(places, "position", one.position_id).name or one.position_name
 
 
 def staff_group_and_role(one: AssignmentSlice, places: Places) -> tuple[str, str]:
-    """As the position says, else as the assignment's job name does: ``staff group|role`` (ESR)."""
+    """Return the staff group and role from the position, or else from ESR's job name (``staff group|role``)."""
     position = item_of(places, "position", one.position_id)
     group, _, role = one.job_name.partition("|")
     return (position.staff_group or group.strip(), position.job_role or role.strip())
 
 
 def item_of(places: Places, kind: str, key: str) -> Item:
-    """Return a place's item; an empty one when no file has brought it yet."""
+    """Return an org unit's details, which are empty if no file has included it yet."""
     place = places.get((kind, key))
     return place.item if place else NOTHING
 
 
 def post_of(one: AssignmentSlice, places: Places) -> Post:
-    """Return what a restriction looks at."""
+    """Return the fields of an assignment that a restriction tests."""
     return Post(
         payroll=one.payroll_name,
         position_id=one.position_id,

@@ -12,7 +12,7 @@ from shared.facts import Fact
 
 
 def not_staff(person_id: str, said: NonStaff, facts: Sequence[Fact], day: date, places: Places) -> Derived:
-    """Derive someone who is not in ESR. After the last day they have left, as staff have."""
+    """Derive someone who is not in ESR. Like staff, they become a leaver after their last day."""
     days = {said.start} | ({said.end + timedelta(days=1)} if said.end < END_OF_TIME else set())
     due = min((one for one in days if one > day), default=None)
     cause = cause_of(TRUST, facts, NOWHERE)

@@ -1,4 +1,4 @@
-"""Which of ESR's people a trust wants: everyone, or those with a job of a certain kind. No I/O here."""
+"""Decides which of ESR's people are in scope for a trust: everyone, or those with certain jobs. No I/O."""
 
 from collections.abc import Iterable
 from typing import Final
@@ -9,7 +9,7 @@ from shared.config.people import PeopleSettings, Selection
 
 
 class Post(msgspec.Struct, frozen=True, gc=False):
-    """What a restriction looks at of one assignment."""
+    """The fields of one assignment that a restriction tests."""
 
     payroll: str = ""
     position_id: str = ""
@@ -21,7 +21,7 @@ class Post(msgspec.Struct, frozen=True, gc=False):
 
 
 class Restriction:
-    """A trust's choice, ready for many questions."""
+    """A trust's include and exclude lists, prepared for repeated matching."""
 
     def __init__(self, settings: PeopleSettings) -> None:
         self._include = _Lists(settings.include)
@@ -29,9 +29,9 @@ class Restriction:
         self._everyone = self._include.empty and self._exclude.empty
 
     def admits(self, posts: Iterable[Post]) -> bool:
-        """Whether someone with these assignments is wanted: one of them has to be chosen and not left out.
+        """Whether any of these assignments is included and not excluded.
 
-        Someone without any assignment is wanted unless the trust says whom it wants.
+        A person without assignments is in scope unless the trust has an include list.
         """
         if self._everyone:
             return True
@@ -44,7 +44,7 @@ class Restriction:
 
 
 class _Lists:
-    """A selection's values, in one spelling."""
+    """A selection's values, normalised for comparison."""
 
     def __init__(self, said: Selection) -> None:
         self._payrolls = _spelt(said.payrolls)
@@ -56,7 +56,7 @@ class _Lists:
         self.empty = said == Selection()
 
     def names(self, post: Post) -> bool:
-        """Whether any value of any list is the post's."""
+        """Whether the post matches any value in any list."""
         return not self.empty and (
             _spelling(post.payroll) in self._payrolls
             or _spelling(post.position_id) in self._positions

@@ -1,4 +1,4 @@
-"""What a derivation is: its result, what it rests on, and what a trust decided that bears on it. No I/O here."""
+"""The result of a derivation, its cause, and the trust's rules that affect it. No I/O."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
@@ -15,12 +15,12 @@ from shared.facts import Fact, newest
 
 FEED: Final = "feed"
 TRUST: Final = "trust"
-"""The streams of files that tell of ESR's people, and of those whom a trust adds itself."""
+"""The streams of files for ESR's people, and for those whom a trust adds itself."""
 
 
 @dataclass(frozen=True, slots=True)
 class Rules:
-    """What a trust decided that bears on who a person is and what is told of them."""
+    """A trust's settings that affect a person's derived state and published fields."""
 
     restriction: Restriction = EVERYONE
     tell_ni_number: bool = False
@@ -30,7 +30,7 @@ ANYONE: Final = Rules()
 
 
 class Derived(msgspec.Struct, frozen=True, gc=False):
-    """What a person is on a day: the person, the newest file it rests on, and when it may change by itself."""
+    """A person on a given day, with the newest source file and the next day on which they may change."""
 
     person: events.Person
     cause: events.Cause
@@ -38,14 +38,14 @@ class Derived(msgspec.Struct, frozen=True, gc=False):
 
 
 def cause_of(stream: str, facts: Sequence[Fact], places: Places) -> events.Cause:
-    """Return the newest file that a derivation rests on: of the person, or of a place they work in."""
+    """Return the newest source file of a person's facts or of their org units."""
     named = [places[at].version for at in places_of(facts) if at in places] if stream == FEED else []
     rests_on = max((newest(facts), *named), key=lambda version: version.order)
     return events.Cause(stream, rests_on.file, rests_on.file_no)
 
 
 def places_of(facts: Iterable[Fact]) -> Iterator[tuple[str, str]]:
-    """Yield kind and key of every position and organisation that a person's facts name."""
+    """Yield the kind and key of every position and organisation in a person's facts."""
     for fact in facts:
         if fact.entity in ("assignment", "non_staff"):
             for kind, column in (("position", "position_id"), ("organisation", "organisation_id")):
@@ -54,5 +54,5 @@ def places_of(facts: Iterable[Fact]) -> Iterator[tuple[str, str]]:
 
 
 def with_cause(derived: Derived, cause: events.Cause) -> Derived:
-    """Return the derivation as resting on ``cause`` when that is newer: a deletion leaves no fact behind to say so."""
+    """Return the derivation with ``cause`` if that is newer. A deletion leaves no fact to supply the cause."""
     return derived if cause.file_no <= derived.cause.file_no else replace(derived, cause=cause)

@@ -1,6 +1,6 @@
-"""What ESR's records, and the trust's own list, say of people and of the places they work in. No I/O here.
+"""Records of people and org units, from ESR and from the trust's own list. No I/O.
 
-People, assignments and positions come as date slices: each may have several, with its own first and last day.
+People, assignments and positions arrive as date slices: each may have several, with their own start and end dates.
 """
 
 from collections.abc import Iterable
@@ -12,7 +12,7 @@ import msgspec
 from shared.facts import Fact
 
 APPLICANT_STATUSES: Final = frozenset({"offered post conditional", "offered post unconditional", "offer accepted"})
-"""Applicant statuses in scope: from the conditional offer on a temporary account is wanted (ESR CSTF interface)."""
+"""Applicant statuses in scope. A temporary account is needed from the conditional offer (ESR CSTF interface)."""
 
 CLOSED_STATUSES: Final = frozenset({"terminated", "assignment costing deletion", "inactive not worked"})
 
@@ -32,14 +32,14 @@ PAUSED_STATUSES: Final = frozenset(
 EMPLOYED_TYPES: Final = frozenset({"EMP", "EMP_APL", "CWK"})
 LEFT_TYPES: Final = frozenset({"EX_EMP", "EX_EMP_APL"})
 NO_APPLICATION_TYPES: Final = frozenset({"EMP", "EX_EMP", "EX_APL", "CWK"})
-"""Person types that say: no application is open. An applicant record left behind then means nothing (Oracle HR)."""
+"""Person types with no open application. Any leftover applicant record is ignored (Oracle HR)."""
 
 END_OF_TIME: Final = date(4712, 12, 31)
 """Oracle's end of time; a blank end date means the same."""
 
 
 class PersonSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """What a person record says, of the columns this service needs."""
+    """The columns of a person record that this service needs."""
 
     person_id: str
     effective_start: date
@@ -71,7 +71,7 @@ class PersonSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     @property
     def may_apply(self) -> bool:
-        """Whether an application that is in force is one: not when the person type says there is none."""
+        """Whether the person type allows an open application."""
         return self.system_person_type not in NO_APPLICATION_TYPES
 
     def left(self, day: date) -> bool:
@@ -80,13 +80,13 @@ class PersonSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         return last is not None and last < day
 
     def last_day(self, day: date) -> date | None:
-        """Return the last day of the present or the last service. One before the hire is of an earlier service."""
+        """Return the last day of the current or latest employment, ignoring one from before the current hire."""
         last, hired = self.actual_termination_date, self.hire_date
         return None if last and hired and last < hired <= day else last
 
 
 class AssignmentSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """What an assignment record says, of the columns this service needs."""
+    """The columns of an assignment record that this service needs."""
 
     person_id: str
     assignment_id: str
@@ -141,12 +141,12 @@ class AssignmentSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     @property
     def flagged(self) -> bool:
-        """Whether ESR calls it the primary one."""
+        """Whether ESR flags this as the primary assignment."""
         return self.primary_assignment.upper() in ("Y", "YES")
 
 
 class PositionSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """What a position record says, of the columns this service needs."""
+    """The columns of a position record that this service needs."""
 
     position_id: str
     effective_from: date
@@ -158,7 +158,7 @@ class PositionSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class Organisation(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """What an organisation record says, of the columns this service needs."""
+    """The columns of an organisation record that this service needs."""
 
     organisation_id: str
     organisation_name: str
@@ -187,16 +187,16 @@ Kind = TypeVar("Kind", bound=msgspec.Struct)
 
 
 def of_kind(facts: Iterable[Fact], entity: str, kind: type[Kind]) -> list[Kind]:
-    """Return what the facts of one entity say, without slices that ESR has dropped."""
+    """Parse the facts of one entity, omitting slices that ESR has dropped."""
     mine = [fact for fact in facts if fact.entity == entity]
     return [msgspec.convert(fact.data, kind) for fact in mine if len(mine) == 1 or not _is_dropped(fact, mine)]
 
 
 def _is_dropped(slice_: Fact, others: Iterable[Fact]) -> bool:
-    """Whether a newer file has another slice of the same key that covers the day on which this one begins.
+    """Whether a newer file has another slice of the same key that covers this slice's start date.
 
-    Slices of one key never overlap in ESR, and no record can say that one of them is gone: a last day was moved, or a
-    termination taken back.
+    Slices of one key never overlap in ESR, and no record deletes a single slice, so an overlap means that an end date
+    was moved or a termination was reversed.
     """
     ends = "effective_to" if slice_.entity == "position" else "effective_end"
     return any(

@@ -1,4 +1,4 @@
-"""What is told when a person is someone else than before. No I/O here."""
+"""Chooses the event to publish when a person's derived state changes. No I/O."""
 
 from typing import Final
 
@@ -11,7 +11,7 @@ _Told = type[events.PersonEvent] | None
 
 
 def difference(before: events.Person | None, after: events.Person) -> _Told:
-    """Return the event that tells of a change, or None when nothing worth telling changed."""
+    """Return the event type for a change, or None if there is nothing to publish."""
     old = before.state if before else "unknown"
     if old == after.state:
         same = before is None or before == revised(after, before.revision)
@@ -24,10 +24,10 @@ def difference(before: events.Person | None, after: events.Person) -> _Told:
 
 
 def standing(person: events.Person) -> _Told:
-    """Return the event that tells what a person is, whatever they were before; None when nobody was ever told."""
+    """Return the event type that republishes a person's state, or None if they were never published."""
     if person.state not in ("unknown", "out_of_scope"):
         return difference(None, person) if person.state != "employee" else events.EmployeeChanged
-    if person.revision <= 1:  # from unknown straight out of scope: no word of it has ever left
+    if person.revision <= 1:  # went straight from unknown to out of scope, so no event was ever published
         return None
     if person.person_id.startswith(NON_STAFF):
         return events.NonStaffEnded
@@ -45,7 +45,7 @@ CHANGED: Final[dict[str, type[events.PersonEvent]]] = {
     "leaver": events.EmployeeTerminated,
     "non_staff": events.NonStaffRegistered,
 }
-"""What tells that the details of someone changed who stays what they are."""
+"""The event for a change of details without a change of state."""
 
 TRANSITIONS: Final[dict[tuple[str, str], _Told]] = {
     ("unknown", "out_of_scope"): None,
@@ -79,8 +79,8 @@ TRANSITIONS: Final[dict[tuple[str, str], _Told]] = {
     ("non_staff", "employee"): events.EmployeeHired,
     ("non_staff", "leaver"): events.NonStaffEnded,
 }
-"""Every pair of different states, spelled out; a test covers the table whole.
+"""The event for every pair of different states. A test checks that the table is complete.
 
-ESR's people never become non-staff nor the other way round, because their person IDs never meet; those pairs are here
-so that nobody has to know that. Of someone who is not in ESR, "terminated" is told as NonStaffEnded.
+ESR's people never become non-staff or the reverse, because their person IDs never overlap, but those pairs are included
+so that no caller relies on that. For non-staff, termination is published as NonStaffEnded.
 """

@@ -1,1 +1,1 @@
-"""Records of one trust that may be the same human, and what operators decided of them."""
+"""Detects records in one trust that may be the same person, and stores operators' decisions."""

@@ -1,4 +1,4 @@
-"""The SQL of suspected duplicates and of what operators decided about them."""
+"""Queries for suspected duplicates and operators' decisions about them."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -18,18 +18,20 @@ PairKey = tuple[str, str, str]
 """(trust, lower person ID, higher person ID)."""
 
 MOST_ALIKE: Final = 20
-"""A birth date and name (or an NI number) that more records share is a placeholder: it tells nobody apart, and to
-compare each with each would be work without end."""
+"""A birth date and name, or an NI number, shared by more records than this is a placeholder.
+
+It identifies nobody, and comparing all such pairs would be too expensive.
+"""
 
 FACTS_LOOKED_AT: Final = 100
-"""Date slices looked at to find so many records."""
+"""The most date slices scanned to find those records."""
 
 _A_TO_Z: Final = frozenset("abcdefghijklmnopqrstuvwxyz")
 
 
 @dataclass(frozen=True, slots=True)
 class Pair:
-    """Two records, in which columns they agree, and how often that was told."""
+    """Two records, the columns in which they agree, and the pair's revision."""
 
     key: PairKey
     agree: tuple[str, ...]
@@ -37,7 +39,7 @@ class Pair:
 
 
 def pair_key(vpd: str, one: str, other: str) -> PairKey:
-    """Return the key of two people, whichever is named first."""
+    """Return the key of a pair, given in either order."""
     low, high = sorted((one, other))
     return vpd, low, high
 
@@ -45,9 +47,9 @@ def pair_key(vpd: str, one: str, other: str) -> PairKey:
 async def lookalikes(
     connection: AsyncConnection, identities: Mapping[PersonKey, Identity]
 ) -> set[tuple[PersonKey, PersonKey]]:
-    """Return each of these people with those who may share enough with them: a superset, found by index.
+    """Return candidate duplicates of these people: a superset, found by index.
 
-    Spelling is coarser here than where it is decided: only the letters a to z of a name count.
+    Names are compared more loosely than in the final check, using only the letters a to z.
     """
     said: dict[str, list[str]] = {name: [] for name in ("vpd", "person_id", "ni_number", "birth", "name")}
     for (vpd, person_id), identity in identities.items():
@@ -66,9 +68,9 @@ async def pairs_of(connection: AsyncConnection, people: Iterable[PersonKey]) -> 
 
 
 async def keep(connection: AsyncConnection, found: Mapping[PairKey, tuple[str, ...]]) -> list[Pair]:
-    """Note in what pairs agree now, nothing where they do no more; return those that are newly open, or changed.
+    """Store the columns in which pairs now agree, if any. Return the open pairs that are new or changed.
 
-    What an operator decided stays decided. Pairs are written in key order.
+    Operator decisions are preserved. Pairs are written in key order.
     """
     ordered = sorted(found)
     if not ordered:
@@ -89,7 +91,7 @@ async def keep(connection: AsyncConnection, found: Mapping[PairKey, tuple[str, .
 
 
 async def same_groups(connection: AsyncConnection, people: Iterable[PersonKey]) -> dict[PersonKey, tuple[str, ...]]:
-    """Return, for those of whom an operator said so, the person IDs of all records of the same human."""
+    """Return, for each person with confirmed duplicates, the person IDs of all their records."""
     groups: dict[PersonKey, set[str]] = {}
     for row in await connection.execute(_GROUPS, columns_of(people)):
         groups.setdefault((row.vpd, row.person_id), {row.person_id}).add(row.other)
@@ -99,9 +101,9 @@ async def same_groups(connection: AsyncConnection, people: Iterable[PersonKey]) 
 async def decide(
     connection: AsyncConnection, key: PairKey, state: State, who: str, why: str, at: datetime
 ) -> State | None:
-    """Write down a decision, or take it back (``open``); return the state before, None where no such pair is known.
+    """Store a decision, or undo one (``open``). Return the previous state, or None for an unknown pair.
 
-    A pair that nobody suspected can be called the same too.
+    A pair that was never suspected can also be marked as the same person.
     """
     said = dict(zip(("vpd", "person_id", "other"), key, strict=True))
     before: State | None = await connection.scalar(_BEFORE, said)
@@ -113,7 +115,7 @@ async def decide(
 async def listing(
     connection: AsyncConnection, vpd: str, state: str, limit: int, after: tuple[str, str] = ("", "")
 ) -> Sequence[Row[Any]]:
-    """Return a page of a trust's pairs in a state, all where none is said: those after a pair of person IDs."""
+    """Return a page of a trust's pairs after a pair of person IDs, optionally filtered by state."""
     place = tuple_(DUPLICATES.c.person_id, DUPLICATES.c.other_person_id)
     query = select(DUPLICATES).where(DUPLICATES.c.vpd == vpd, place > tuple_(*map(literal, after)))
     if state:
@@ -122,7 +124,7 @@ async def listing(
 
 
 async def pair(connection: AsyncConnection, vpd: str, one: str, other: str) -> Sequence[Row[Any]]:
-    """Return what is known of two records, whichever is named first: one row, or none."""
+    """Return the row for two records, given in either order, as a list of at most one."""
     key = dict(zip(("vpd", "person_id", "other_person_id"), pair_key(vpd, one, other), strict=True))
     return (await connection.execute(select(DUPLICATES).filter_by(**key))).all()
 
@@ -132,7 +134,7 @@ def _coarse(name: str) -> str:
 
 
 def _alike(condition: str, given: str) -> str:
-    """SQL of the people who share something with each of those said, unless so many do that it tells nobody apart."""
+    """Return SQL that finds the people sharing a value with each input, unless too many share it."""
     return f"""
     SELECT s.vpd, s.person_id, o.owner AS other FROM said s
     CROSS JOIN LATERAL (

@@ -1,8 +1,8 @@
-"""One person of a trust's own list under one reference, however it is spelled.
+"""Keeps one reference for each person in a trust's own list, however it is spelled.
 
-Spreadsheets and people write ``v-12`` for ``V-12``, and ``47`` for ``0047``. Capitals make no other person: the
-reference that was known first stands, and with it the person's account. Lost zeros may make another person, so they
-are asked about. So is another person under a known reference, who would take over the first one's account and learning.
+Spreadsheets and people write ``v-12`` for ``V-12``, and ``47`` for ``0047``. Case is ignored: the first known spelling
+wins and keeps the account. Lost zeros could mean another person, so the record is rejected for review. So is another
+person under a known reference, who would take over the first person's account and training.
 """
 
 from collections import defaultdict
@@ -26,16 +26,16 @@ _ENTITY: Final = "non_staff"
 _FIELD: Final = "reference"
 
 _Known = dict[tuple[str, str], list[str]]
-"""References as they are known, by trust and by what they have in common with others."""
+"""Known references, by trust and folded form."""
 
 _Entries = dict[tuple[str, str], tuple[Version, Entry]]
 """The newest entry under each trust and reference, also of a person who was removed: their account still exists."""
 
 
 async def settle(connection: AsyncConnection, batch: Batch) -> None:
-    """Bring the references of a batch into their known spelling; one that may be another's becomes a fault.
+    """Rewrite a batch's references to their known spelling, and reject those that may be another person's.
 
-    Until the transaction ends nobody else stores people of these trusts' lists.
+    Locks these trusts' lists until the transaction ends.
     """
     said = [record for record, _ in (*batch.facts, *batch.deletions) if record.entity == _ENTITY]
     if not said:
@@ -51,7 +51,7 @@ async def settle(connection: AsyncConnection, batch: Batch) -> None:
 
 
 def _put(batch: Batch, spelled: dict[int, Record | RecordError]) -> None:
-    """Put records in their known spelling into a batch, and those that are asked about among its faults."""
+    """Replace a batch's records with their resolved versions, and move rejected ones to its errors."""
     facts, deletions = batch.facts, batch.deletions
     batch.facts, batch.deletions = [], []
     for record, fact in facts:
@@ -84,7 +84,7 @@ def _spelled(record: Record, known: _Known) -> Record | RecordError:
 
 
 def _check_person(record: Record, entries: _Entries) -> Record | RecordError:
-    """Return a fault for a record that names another person than its reference has; else note it as the newest."""
+    """Return an error if the reference belongs to another person. Otherwise cache the record as the newest."""
     key, version = (record.message.vpd, record.fields[_FIELD]), record.version
     known_version, entry = entries.get(key, (version, {}))
     if known_version.file_no > version.file_no:  # it is superseded, whoever it names
@@ -99,7 +99,7 @@ def _check_person(record: Record, entries: _Entries) -> Record | RecordError:
 
 
 def _folded(reference: str) -> str:
-    """Return what a reference has in common with those that may be meant by it."""
+    """Return the form that a reference shares with its likely misspellings."""
     number = restore_whole_number(reference)
     return number.lstrip("0") if number.isdecimal() else reference.lower()
 

@@ -1,7 +1,7 @@
-"""Whether two records of one trust may be the same human, and which record then stands for them. No I/O here.
+"""Decides whether two records may be the same person, and which is then the primary record. No I/O.
 
-ESR's own matching took NI number, birth date and last name as what tells people apart. Two of the three are a
-suspicion and no more: twins share birth date and last name. Nothing is ever merged; an operator decides.
+ESR's own matching identified people by NI number, birth date and last name. Agreement on two of the three is only a
+suspicion, because twins share birth date and last name. Nothing is ever merged; an operator decides.
 """
 
 import hashlib
@@ -20,7 +20,7 @@ _NI_LENGTH: Final = 9
 
 
 class Identity(msgspec.Struct, frozen=True, gc=False):
-    """What tells a human apart. ``names``: last names that are or were theirs, in one spelling."""
+    """The fields that identify a person. ``names`` holds their current and former last names, normalised."""
 
     ni_number: str = ""
     birth_date: str = ""
@@ -28,7 +28,7 @@ class Identity(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def digest(self) -> str:
-        """The same for the same identity; empty for one that can agree with nobody."""
+        """A stable hash of the identity, or empty if it has too few fields to match anyone."""
         if sum(map(bool, (self.ni_number, self.birth_date, self.names))) < 2:
             return ""
         said = "\x1f".join((self.ni_number, self.birth_date, *sorted(self.names)))
@@ -36,7 +36,7 @@ class Identity(msgspec.Struct, frozen=True, gc=False):
 
 
 def identity_of(facts: Sequence[Fact], day: date) -> Identity:
-    """Return the identity a person's live facts tell of. A name of an earlier slice counts as a previous name."""
+    """Return the identity from a person's live facts. An earlier slice's name counts as a previous name."""
     people = sorted(of_kind(facts, "person", PersonSlice), key=lambda one: one.effective_start)
     listed = of_kind(facts, "non_staff", NonStaff)
     if not people and not listed:
@@ -53,7 +53,7 @@ def identity_of(facts: Sequence[Fact], day: date) -> Identity:
 
 
 def agreement(one: Identity, other: Identity) -> tuple[str, ...]:
-    """Return the columns in which two identities agree, when that is enough to suspect one human; else nothing."""
+    """Return the columns in which two identities agree, or nothing if fewer than two do."""
     agree = [
         name
         for name, same in (
@@ -67,15 +67,15 @@ def agreement(one: Identity, other: Identity) -> tuple[str, ...]:
 
 
 def spelt(name: str) -> str:
-    """Return a name without what people spell differently: case, spaces, hyphens and apostrophes."""
+    """Normalise a name by removing case, spaces, hyphens and apostrophes."""
     plain = name.casefold()
     return plain if plain.isalnum() else "".join(sign for sign in plain if sign.isalnum())
 
 
 def stands_for(group: Iterable[Person]) -> str:
-    """Return the person ID of the record that stands for one human: employee before applicant before leaver.
+    """Return the person ID of a group's primary record: employee before applicant before leaver.
 
-    Of several alike, the one hired last; of those, the one with the lowest person ID, so that it is always the same.
+    Ties go to the latest hire and then to the lowest person ID, so the result is deterministic.
     """
     ranked = sorted(group, key=lambda one: one.person_id)
     ranked.sort(key=lambda one: one.hire_date, reverse=True)
@@ -83,6 +83,6 @@ def stands_for(group: Iterable[Person]) -> str:
 
 
 def _ni(number: str) -> str:
-    """An NI number without blanks; anything of another length is no number, such as a temporary one."""
+    """Normalise an NI number. One of the wrong length, such as a temporary number, becomes empty."""
     plain = "".join(number.split()).upper()
     return plain if len(plain) == _NI_LENGTH else ""

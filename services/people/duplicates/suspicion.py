@@ -1,4 +1,4 @@
-"""Compares people whose identity is new or different with those who may be the same human, and tells of suspicions."""
+"""Compares new or changed identities with possible duplicates, and publishes suspected pairs."""
 
 from collections.abc import Mapping
 from datetime import date
@@ -18,9 +18,9 @@ async def suspect(
     causes: Mapping[PersonKey, events.Cause],
     day: date,
 ) -> None:
-    """Note in what these people agree with others now, and tell of pairs that are newly suspected.
+    """Update these people's agreements with others, and publish newly suspected pairs.
 
-    ``causes`` holds the newest file that each person of the unit rests on. Who was suspected before is compared again.
+    ``causes`` holds each person's newest source file. Previously suspected pairs are compared again.
     """
     if not changed:
         return

@@ -1,1 +1,1 @@
-"""Events that rest on a file are numbered, so that whoever acts on whole files knows when all of them were heard."""
+"""Sequence numbers for the events derived from a file, so that a consumer knows when it has received them all."""

@@ -1,8 +1,8 @@
-"""Knows which events of a file were heard, so that what waits for the whole file begins when the last of them is here.
+"""Tracks the received events of each file, so that work on the whole file starts only after the last one.
 
-``FileCompleted`` says how many events rest on a file (``shared.db.numbered.told``). It may be heard before the last of
-them: another replica has one in hand, or a full queue refused one for a while. The gate of a file opens when all are
-heard, and after the gate of the file before it.
+``FileCompleted`` carries the number of events derived from a file (``shared.db.numbered.told``). It can arrive before
+the last of them, because another replica is still handling one or a full queue refused one for a while. A file's
+barrier opens when all have been received and the previous file's barrier is open.
 """
 
 from collections import defaultdict
@@ -24,9 +24,9 @@ from shared.messaging.message import Message
 from shared.metrics.registry import Metrics
 
 PATIENCE: Final = timedelta(hours=1)
-"""How long a file waits without hearing one more of its events; then they are taken to be lost.
+"""How long a file waits without a further event before the rest are assumed lost.
 
-RabbitMQ takes a message back from a consumer that hangs after half an hour, so within an hour somebody else has it.
+RabbitMQ takes a message back from a hung consumer after half an hour, so another one has it within an hour.
 """
 
 log = structlog.get_logger(__name__)
@@ -37,7 +37,7 @@ _Counter = tuple[str, str, int, str, int]
 
 @dataclass(slots=True)
 class _News:
-    """What a batch says of one counter. ``told`` 0: not how many events there are."""
+    """A batch's updates to one counter. ``expected`` is 0 while the total is unknown."""
 
     ranges: list[tuple[int, int]]
     told: int = 0
@@ -45,20 +45,20 @@ class _News:
 
 @dataclass(frozen=True, slots=True)
 class Gate:
-    """A file that is wholly accounted for, and whose gate is shut. ``silent``: it has waited for too long."""
+    """The closed barrier of a complete file."""
 
     vpd: str
     stream: str
     file_no: int
     previous: int
     upto: int
-    """The newest file of the stream whose gate is open."""
+    """The newest file of the stream whose barrier is open."""
     heard: bool
     silent: bool
 
 
 class Heard:
-    """The tables ``heard``, ``waiting`` and ``gates`` of one schema. ``services``: whose events reach it."""
+    """The tables ``heard``, ``waiting`` and ``gates`` of one schema, for the events of ``services``."""
 
     def __init__(self, schema: str, services: Collection[str]) -> None:
         self._services = frozenset(services)
@@ -78,9 +78,9 @@ class Heard:
     async def note(
         self, connection: AsyncConnection, messages: Iterable[Message], completed: Iterable[FileCompleted] = ()
     ) -> None:
-        """Note which events were heard, and which files are complete.
+        """Record the received events and the completed files.
 
-        To be called last in the transaction that made something of the events: from here on others may wait for it.
+        Call this last in the transaction that handled the events, because it takes locks that others wait for.
         """
         news = _news(messages)
         files = {(one.vpd, one.cause.stream, one.cause.file_no): one for one in completed}
@@ -100,16 +100,16 @@ class Heard:
             await connection.execute(self._wait, of | {"previous": [files[key].previous for key in sorted(files)]})
 
     async def give_up(self, work: Work, message: Message, queue: str, error: Exception) -> None:
-        """Dead-letter an event that can never be handled. Nothing waits for it: it is as good as heard."""
+        """Dead-letter an event that can never be handled, and count it as received so that nothing waits for it."""
         async with work.unit() as unit:
             unit.dead_letter(message, queue, error)
             await self.note(unit.connection, [message])
 
     async def open(self, connection: AsyncConnection, metrics: Metrics) -> tuple[list[Gate], list[Gate]]:
-        """Open the gates of files of which everything was heard; return those that were opened, and the others.
+        """Open the barriers of files whose events have all arrived; return the opened and the still closed ones.
 
-        Of two transactions that each bring a last event neither sees the other's, so this is asked after they are
-        committed: whoever asks last sees both.
+        Two transactions that each record a last event cannot see each other's, so call this after committing: the later
+        call sees both.
         """
         rows = await connection.execute(self._shut, {"patience": PATIENCE})
         opened: list[Gate] = []
@@ -133,9 +133,9 @@ class Heard:
 
 
 def passed(gates: Sequence[Gate]) -> int:
-    """Return how many gates of one stream open, of those that are shut, the oldest file's first.
+    """Return how many of a stream's closed barriers, oldest first, can open.
 
-    A file may have been heard in full while nothing was heard yet of the one before it, not even that it is complete.
+    A file's events may all have arrived before anything about the previous file, even that it is complete.
     """
     upto = gates[0].upto
     for number, one in enumerate(gates):
@@ -160,7 +160,7 @@ def _columns(names: Sequence[str], keys: Sequence[tuple[str | int, ...]]) -> dic
 
 
 def _multirange(ranges: Iterable[tuple[int, int]]) -> str:
-    """Return ranges, their ends included, as PostgreSQL writes them, those that meet as one."""
+    """Merge adjacent inclusive ranges and format them as a PostgreSQL multirange."""
     found: list[tuple[int, int]] = []
     for first, last in sorted(ranges):
         if found and first <= found[-1][1] + 1:
@@ -181,7 +181,7 @@ ORDER BY 1, 2, 3, 4, 5
 ON CONFLICT (vpd, stream, file_no, service, shard) DO UPDATE SET numbers = held.numbers + excluded.numbers,
     told = GREATEST(held.told, excluded.told), heard_at = now()
 """
-"""Of a file whose gate is open nothing has to be known any more."""
+"""Events of a file whose barrier is open no longer need to be recorded."""
 
 _WAIT: Final = """
 INSERT INTO {schema}.waiting (vpd, stream, file_no, previous)
@@ -208,4 +208,4 @@ DELETE FROM {schema}.{table} WHERE ({key}) IN (
     JOIN unnest(CAST(:vpd AS text[]), CAST(:stream AS text[])) o(vpd, stream) USING (vpd, stream)
     WHERE t.file_no <= g.upto FOR UPDATE OF t SKIP LOCKED)
 """
-"""What somebody else has in hand, because an event came twice, is removed with the next file."""
+"""A row that is locked, because an event arrived twice, is deleted with the next file."""

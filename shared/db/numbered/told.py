@@ -1,14 +1,14 @@
-"""Numbers the events that rest on a file, so that whoever hears them can tell when it has heard all.
+"""Assigns sequence numbers to the events derived from a file, so that a consumer can tell when it has them all.
 
-Events of one file come out of many transactions of many replicas, and nothing keeps them in order on their way. So each
-gets the next number of its shard in the transaction that tells it. The counter stays locked until the commit: numbers
-have no gaps, and a transaction that fails gives its numbers back. A shard is about one session of the database, so
-replicas hardly ever wait for each other here.
+A file's events come from many transactions on many replicas, and may be delivered in any order. Each therefore gets the
+next number of its shard in the transaction that emits it. The counter stays locked until the commit, so numbers have no
+gaps and a failed transaction returns its numbers. A shard corresponds roughly to a database session, so replicas rarely
+wait for each other here.
 
-Who gives lines of a file their fates says with them how far each counter of the file has come. By then it has locked
-the people whom the lines are about, so the counters cover whatever was told of them before, also by units that settled
-no line of that file: when a day had come, or when a record of an older file came twice. What is told of a file later
-follows from something else than its lines, and nobody waits for it.
+A transaction that sets outcomes for a file's lines publishes the file's counters (watermarks) with them. By then it has
+locked the people concerned, so the counters cover all earlier events about them, including those from transactions that
+handled no line of that file: a date-driven change, or a duplicate record of an older file. Later events of a file are
+not caused by its lines, and nothing waits for them.
 """
 
 from collections import Counter
@@ -24,22 +24,22 @@ from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
 
 NUMBERED: Final = frozenset({"people", "competency"})
-"""Services whose events bring about what waits for a file: what they tell is numbered."""
+"""Services whose events are numbered, because they cause effects that wait for the whole file."""
 
 SHARDS: Final = 64
 
 DAYS_KEPT: Final = 30
-"""For how long counters of a file are kept that is not the newest: by then everybody has heard its events."""
+"""How long the counters of an older file are kept. By then all its events have been received."""
 
 FileNumber = tuple[str, str, int]
 """(trust, stream, number)."""
 
 Count = tuple[int, int, int]
-"""A shard, how many events it has numbered, and up to which of them all was told again under later numbers."""
+"""A shard, its event count, and the number up to which events were republished under later numbers."""
 
 
 class Told:
-    """The table ``told`` of one schema."""
+    """Assigns gapless sequence numbers per source file and shard, using one schema's table ``told``."""
 
     def __init__(self, schema: str) -> None:
         self._number = text(_NUMBER.format(schema=schema))
@@ -50,9 +50,9 @@ class Told:
     async def number(
         self, connection: AsyncConnection, messages: Sequence[Message], files: Mapping[FileKey, FileNumber]
     ) -> tuple[list[Message], dict[FileKey, list[Count]]]:
-        """Return messages with their numbers, and how far the counters of ``files`` have come with them.
+        """Return the messages with sequence numbers, and the resulting watermarks of ``files``.
 
-        To be called last in a transaction: from here on others may wait for it.
+        Call this last in a transaction, because it takes locks that others wait for.
         """
         fresh = Counter(key for message in messages if (key := _rests_on(message)))
         if not fresh and not files:
@@ -79,13 +79,13 @@ class Told:
         return _numbered(messages, following), {file: sorted(counts[number]) for file, number in files.items()}
 
     async def mark(self, connection: AsyncConnection, vpds: Iterable[str]) -> None:
-        """Note how far the counters of trusts have come: everything will be told again."""
+        """Record the trusts' current counters before their state is republished."""
         await connection.execute(self._mark, {"vpd": sorted(set(vpds))})
 
     async def again(self, connection: AsyncConnection) -> dict[FileKey, list[Count]]:
-        """Note where all was told again since it was asked for; return the counters of those files.
+        """Record which republishes have finished; return the watermarks of those files.
 
-        Numbers up to the mark may never be heard. What they told has later numbers too, which are to be heard instead.
+        Numbers up to the mark may never arrive. Their content was republished under later numbers, which replace them.
         """
         found: dict[FileKey, list[Count]] = {}
         for vpd, file, shard, count, again in await connection.execute(self._again):
@@ -93,19 +93,19 @@ class Told:
         return found
 
     async def forget(self, connection: AsyncConnection, vpd: str) -> None:
-        """Remove counters of a trust that nobody asks for any more."""
+        """Delete a trust's old counters."""
         await connection.execute(self._forget, {"vpd": vpd, "days": DAYS_KEPT})
 
 
 def _rests_on(message: Message) -> FileNumber | None:
-    """Return the file an event rests on; None for other messages, and for an event that rests on none."""
+    """Return the file that an event derives from; None for other messages and for events without a file."""
     if message.file_no and message.exchange == EVENTS:
         return (message.vpd, message.stream, message.file_no)
     return None
 
 
 def _numbered(messages: Sequence[Message], last: dict[FileNumber, tuple[int, int]]) -> list[Message]:
-    """Return messages, events of a file with the numbers that follow its ``last``."""
+    """Return the messages, with each file's events numbered on from its ``last``."""
     found: list[Message] = []
     for message in messages:
         if key := _rests_on(message):
@@ -138,7 +138,7 @@ SELECT o.vpd, o.stream, o.file_no, o.shard, o.count, o.again, false FROM said
 JOIN {{schema}}.told o USING (vpd, stream, file_no)
 WHERE said.settled AND (said.events = 0 OR o.shard <> {_MINE})
 """
-"""Events that are told again do not name their file, only its number."""
+"""Republished events have only their file's number, not its name."""
 
 _LOCKED: Final = "ORDER BY vpd, stream, file_no, shard FOR UPDATE"
 _SAME: Final = "(t.vpd, t.stream, t.file_no, t.shard) = (l.vpd, l.stream, l.file_no, l.shard)"
@@ -167,4 +167,4 @@ _FORGET: Final = """
 DELETE FROM {schema}.told t WHERE vpd = :vpd AND told_at < now() - make_interval(days => :days)
     AND file_no < (SELECT max(file_no) FROM {schema}.told n WHERE (n.vpd, n.stream) = (t.vpd, t.stream))
 """
-"""A file that is still at work is the newest of its stream, so none is forgotten that somebody may yet ask for."""
+"""A file in progress is the newest of its stream, so no counter that may still be needed is deleted."""

@@ -1,7 +1,7 @@
-"""Who may do what with a service's tables: its login role, and a reader that sees one trust at a time.
+"""Grants on a service's tables, for its login role and for a reader role that sees one trust at a time.
 
-Only what is missing is granted. Row-level security and policies need a table for themselves alone, and everybody who
-wants to read it waits behind them: a migration that has nothing to do must not ask for that.
+Only missing grants are made. Changing row-level security or a policy takes an exclusive lock that blocks readers, so a
+migration with nothing to do must not ask for one.
 """
 
 from collections.abc import Iterator, Sequence
@@ -14,7 +14,7 @@ from shared.db.rights.roles import Roles, create_missing_roles
 
 
 async def prepare(connection: AsyncConnection, roles: Roles, service: str, password: str) -> None:
-    """Make roles and schema where they are missing, and set the login's password."""
+    """Create the roles and schema if they are missing, and set the login's password."""
     role, reads = roles.login(service), roles.reader(service)
     await create_missing_roles(connection, roles, service)
     quoted = await connection.scalar(text("SELECT quote_literal(CAST(:password AS text))"), {"password": password})
@@ -29,9 +29,9 @@ async def prepare(connection: AsyncConnection, roles: Roles, service: str, passw
 
 
 async def missing(connection: AsyncConnection, roles: Roles, service: str) -> list[list[str]]:
-    """Return the statements that a service's schema lacks, a list for each table and sequence that lacks any.
+    """Return the statements that a service's schema needs, as one list per table or sequence.
 
-    Every table of the schema is looked at, so that a new one cannot be forgotten.
+    Every table of the schema is checked, so that a new one cannot be forgotten.
     """
     names = {"schema": service, "role": roles.login(service), "reader": roles.reader(service)}
     found = await connection.execute(_STATE, names)
@@ -41,7 +41,7 @@ async def missing(connection: AsyncConnection, roles: Roles, service: str) -> li
 async def missing_to_share(
     connection: AsyncConnection, roles: Roles, schema: str, services: Sequence[str]
 ) -> list[str]:
-    """Return the statements that services lack to read and write all tables of a schema that they share."""
+    """Return the statements that give the services read and write access to a shared schema."""
     logins = [roles.login(service) for service in services]
     return list(await connection.scalars(_SHARED, {"schema": schema, "roles": logins}))
 

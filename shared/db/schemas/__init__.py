@@ -1,1 +1,1 @@
-"""Tables that several services have alike, as migrations make them. What a release has made is never changed here."""
+"""Migration steps for the tables that several services have. Released steps are never changed."""

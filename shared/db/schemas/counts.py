@@ -1,4 +1,4 @@
-"""The tables that count events as their first migrations made them. Frozen: a change is a new migration."""
+"""The first version of the event sequencing tables. Frozen: a change needs a new migration."""
 
 import sqlalchemy as sa
 from alembic import op
@@ -6,7 +6,7 @@ from sqlalchemy.dialects.postgresql import INT4MULTIRANGE
 
 
 def create_told(schema: str) -> None:
-    """Create the counters of a service that tells events which rest on files."""
+    """Create the sequence counters of a service that publishes events derived from files."""
     op.create_table(
         "told",
         *_file(),
@@ -27,7 +27,7 @@ def create_told(schema: str) -> None:
 
 
 def create_gates(schema: str) -> None:
-    """Create the table of the files up to which everything was heard."""
+    """Create the table of open barriers."""
     op.create_table(
         "gates",
         sa.Column("vpd", sa.Text(), nullable=False),
@@ -41,7 +41,7 @@ def create_gates(schema: str) -> None:
 
 
 def create_heard(schema: str) -> None:
-    """Create what a service notes of files whose gates are shut."""
+    """Create the tables that track files whose barriers are closed."""
     op.create_table(
         "waiting",
         *_file(),

@@ -1,4 +1,4 @@
-"""The tables of nights as their first migration made them. Frozen: a change is a new migration, never an edit here."""
+"""The first version of the scheduler's tables. Frozen: a change needs a new migration."""
 
 from datetime import datetime
 
@@ -8,7 +8,7 @@ from sqlalchemy.dialects import postgresql
 
 
 def create(schema: str) -> None:
-    """Create the tables of a service's nights."""
+    """Create a service's scheduler tables."""
     op.create_table(
         "nights",
         _text("vpd"),
@@ -54,7 +54,7 @@ def create(schema: str) -> None:
 
 
 def drop(schema: str) -> None:
-    """Drop them."""
+    """Drop the scheduler tables."""
     op.drop_table("night_runs", schema=schema)
     op.drop_table("nights", schema=schema)
 

@@ -1,11 +1,11 @@
-"""The table of what is told again as its first migration made it. Frozen: a change is a new migration."""
+"""The first version of the table of pending republishes. Frozen: a change needs a new migration."""
 
 import sqlalchemy as sa
 from alembic import op
 
 
 def create(schema: str) -> None:
-    """Create it for a service."""
+    """Create the table for a service."""
     op.create_table(
         "retellings",
         sa.Column("vpd", sa.Text(), nullable=False),
@@ -20,5 +20,5 @@ def create(schema: str) -> None:
 
 
 def drop(schema: str) -> None:
-    """Drop it."""
+    """Drop the table."""
     op.drop_table("retellings", schema=schema)

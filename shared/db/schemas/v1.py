@@ -1,4 +1,4 @@
-"""The common tables as the first migrations made them. Frozen: a change is a new migration, never an edit here."""
+"""The first version of the common tables. Frozen: a change needs a new migration."""
 
 import sqlalchemy as sa
 from alembic import op
@@ -14,7 +14,7 @@ def _text(name: str, comment: str | None = None) -> sa.Column[str]:
 
 
 def create_outbox(schema: str) -> None:
-    """Create the outbox and the line fates, which every service has."""
+    """Create the outbox and the line outcomes, which every service has."""
     op.create_table(
         "outbox",
         _text("vpd"),

@@ -1,1 +1,1 @@
-"""What the YAML of a profile says, as checked values: columns, records, kinds of file, names, syntax."""
+"""The validated contents of a profile's YAML: columns, records, file kinds, names and syntax."""

@@ -1,7 +1,7 @@
-"""What a profile lays down about the traffic of files: counts, order, windows, answers.
+"""A profile's rules for file exchange: counts, order, windows and confirmations.
 
-The file language acts on ``trailer_count`` and ``interface_versions``; the rest is for whoever puts files in order and
-answers them. What is not supported is refused when the profile is loaded, so no setting is without effect.
+The reader and writer use ``trailer_count`` and ``interface_versions``; the rest is for the code that orders and
+confirms files. Unsupported values are rejected on load, so every setting has an effect.
 """
 
 from collections.abc import Mapping
@@ -25,10 +25,10 @@ _SETTINGS = (*_FIXED, "interface_versions", "trailer_count", "sequence", "window
 
 @dataclass(frozen=True, slots=True)
 class Sequence:
-    """The numbers of a counter's files.
+    """Sequence number rules for a counter's files.
 
-    ``start``: number of the first file. ``gap``: whether a file waits for those missing before it. ``reset_on_full``:
-    a full file may begin the count anew, with a number at or below the last one.
+    ``start``: the first file's number. ``gap``: whether a file waits for missing earlier ones. ``reset_on_full``: a
+    full file may restart the count, at or below the last number.
     """
 
     start: int
@@ -52,9 +52,8 @@ class Window:
 class Control:
     """The ``control`` section of a profile.
 
-    ``trailer_count``: what the trailer's number counts: data records, all lines with header and trailer, or nothing
-    that is checked. ``confirm_detail`` says for each confirming kind which records it lists: only those with something
-    to say, every one, or none.
+    ``trailer_count``: whether the trailer counts data records, counts all lines including header and trailer, or is not
+    checked. ``confirm_detail``: which records each confirming kind lists: exceptions only, all or none.
     """
 
     interface_versions: tuple[str, ...]
@@ -104,6 +103,6 @@ def _confirm_detail(section: Section, kinds: Mapping[str, Kind]) -> dict[str, Co
     if set(section) != confirming:
         wanted = ", ".join(sorted(confirming)) or "none, as no kind confirms another"
         raise ConfigurationError(f"{section.place} must name the confirming kinds: {wanted}.")
-    # What ESR confirms is taken record by record: a record it does not name stays open.
+    # ESR's confirmations are processed per record: a record it omits stays open.
     allowed = {"lms_to_esr": get_args(ConfirmDetail), "esr_to_lms": ("every_record",)}
     return {kind: cast("ConfirmDetail", section.one_of(kind, allowed[kinds[kind].flow])) for kind in section}

@@ -1,4 +1,4 @@
-"""File names of a profile: taking them apart and spelling them."""
+"""Parses and formats the file names of a profile."""
 
 import re
 from collections.abc import Mapping
@@ -29,19 +29,19 @@ class FileNames:
     lowest: Mapping[str, int]
 
     def parse(self, name: str) -> FileName:
-        """Take a name apart. Raises FileRefusedError (F001) if it does not follow the rule."""
+        """Parse a file name. Raises FileRefusedError (F001) if it does not follow the rule."""
         match = self.pattern.fullmatch(name)
         try:
             if match is not None and (iso := _DAY.to_iso(match["date"])) is not None:
                 vpd, kind, day, seq = match["vpd"].upper(), match["kind"].upper(), date.fromisoformat(iso), match["seq"]
                 return FileName(self.spell(vpd, kind, day, int(seq)), vpd, kind, day, int(seq))
         except ValueError:
-            pass  # a looser pattern let through what the template cannot spell; refused like any other name
+            pass  # the pattern accepted a name that the template cannot produce; reject it too
         # The name itself is not repeated: a stray file may be named after a person.
         raise FileRefusedError(FileCode.F001, f"The file's name does not follow {self.form}.")
 
     def spell(self, vpd: str, kind: str, day: date, seq: int) -> str:
-        """Write a name. Raises ValueError if it would not follow the rule."""
+        """Format a file name. Raises ValueError if it would not follow the rule."""
         number = f"{seq:0{self.seq_digits}d}"
         name = self.template.format(**self.constants, vpd=vpd, kind=kind, date=_DAY.write(day), seq=number)
         known = kind in self.lowest and self.lowest[kind] <= seq < SEQUENCE_SPAN
@@ -51,14 +51,14 @@ class FileNames:
 
     @property
     def form(self) -> str:
-        """The rule as a person reads it."""
+        """The rule in human-readable form."""
         return self.template.format(**self.constants, **{part: f"<{part}>" for part in _PARTS})
 
 
 def read_file_names(section: Section, lowest: Mapping[str, int], vpd_digits: int) -> FileNames:
-    """Read the ``file_name`` section and prove that pattern and template fit each other for every kind.
+    """Read the ``file_name`` section and verify that pattern and template agree for every kind.
 
-    ``lowest`` gives the kinds, and the lowest number a file of each may have. Raises ConfigurationError if they do not.
+    ``lowest`` maps each kind to its lowest file number. Raises ConfigurationError on a mismatch.
     """
     section.only(("template", "regex", "constants", "seq_digits", "case_sensitive", "order_by"))
     if section.texts("order_by") != ("date", "seq"):

@@ -20,7 +20,7 @@ _KIND_SETTINGS = ("flow", "mode", "counter", "confirmed_by", "confirms", "header
 def read_kinds(
     section: Section, holds: Section, routing: Section, records: Mapping[str, RecordLayout]
 ) -> tuple[dict[str, Kind], frozenset[str]]:
-    """The kinds of file by code, and the record types that are passed over without a word."""
+    """Return the file kinds by code, and the record types that are skipped silently."""
     kinds = {code: _kind(section.section(code), code, holds, routing, records) for code in section}
     for kind in kinds.values():
         _check_relations(f"{section.place}, {kind.code}", kind, kinds, records)

@@ -40,7 +40,7 @@ class Column:
 
     @property
     def kept(self) -> bool:
-        """Whether values of this column leave the parser."""
+        """Whether the parser retains this column's values."""
         return self.use not in ("I", "U") and self.name != "record_type"
 
     @property
@@ -60,8 +60,8 @@ class Column:
 class RecordLayout:
     """One record type.
 
-    ``code`` stands in column 1. ``routing`` is ``<entity>.<action>``; ``""`` for control lines and for records that
-    nothing uses, which are read and checked all the same.
+    ``code`` is the value of column 1. ``routing`` is ``<entity>.<action>``, or ``""`` for control lines and unused
+    records, which are still read and validated.
     """
 
     code: str
@@ -72,10 +72,10 @@ class RecordLayout:
 
 @dataclass(frozen=True, slots=True)
 class Kind:
-    """One kind of file: where it goes, what it holds, which kind answers it and which kinds it answers.
+    """One kind of file: its direction, its record types and its confirmation relationships.
 
-    ``seed``, at a request: the kind a file of this name is when it holds more than the single line of a request. Public
-    sources disagree whether the full file that answers a request is named like a full file or like the request.
+    ``seed`` applies to requests: it is the actual kind of a file that has this name but more than one line. Public
+    sources disagree on whether the requested full file is named like a full file or like the request.
     """
 
     code: str
@@ -92,7 +92,7 @@ class Kind:
 
 @dataclass(frozen=True, slots=True)
 class FileName:
-    """A file's name, taken apart. ``name`` is spelt as the profile spells it, whatever the case on disk."""
+    """A parsed file name. ``name`` uses the profile's letter case, regardless of the case on disk."""
 
     name: str
     vpd: str

@@ -1,4 +1,4 @@
-"""How text stands in the files of a profile: encoding, delimiter, line ends, dates."""
+"""The physical format of a profile's files: encoding, delimiter, line endings and dates."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -41,13 +41,13 @@ class Syntax:
     null_timestamp: str
     open_end_dates: tuple[str, ...]
     signs: Mapping[int, str] = field(default_factory=dict)
-    """What stands for characters that no value may hold, where that is known."""
+    """Known replacements for characters that are forbidden in values."""
     _tables: dict[tuple[str, bool], IsoTable] = field(default_factory=dict, repr=False, compare=False)
 
     def table_of(self, column: Column) -> IsoTable:
-        """What the texts of a date column mean; one table for all columns alike, so that it stays small.
+        """Return the date cache for a column. Similar columns share one, to save memory.
 
-        Where a date may be missing, an open end means that it is.
+        In an optional column, an open-end date counts as empty.
         """
         place = (column.type, column.required)
         if place not in self._tables:

@@ -12,9 +12,9 @@ _NUMBER: Final = re.compile(r"[-+]?[0-9]+(?:_[0-9]+)*", re.ASCII)
 
 
 class Section:
-    """One mapping of a YAML document, with its place in it for messages.
+    """One mapping of a YAML document, with its location for error messages.
 
-    Every method raises ConfigurationError with a sentence that names the place and says what is expected there.
+    Every method raises ConfigurationError naming the location and what is expected there.
     """
 
     def __init__(self, place: str, value: object) -> None:
@@ -33,7 +33,7 @@ class Section:
         return key in self._values
 
     def only(self, allowed: Collection[str]) -> None:
-        """Refuse keys that nothing reads: they are spelling mistakes."""
+        """Reject unknown keys, which are usually typos."""
         for key in self._values:
             if key not in allowed:
                 raise ConfigurationError(f"{self.place}: {key} is not a setting; known are {_listed(allowed)}.")
@@ -49,7 +49,7 @@ class Section:
         return Section(f"{self.place}, {key}", self.raw(key))
 
     def text(self, key: str, default: str | None = None) -> str:
-        """A text that is not empty."""
+        """Return a non-empty string."""
         value = self._values.get(key, default)
         if value is None and key not in self._values:
             raise ConfigurationError(f"{self.place}: {key} is missing.")
@@ -58,14 +58,14 @@ class Section:
         return value
 
     def one_of(self, key: str, allowed: Collection[str], default: str | None = None) -> str:
-        """A text out of a fixed set."""
+        """Return a string from a fixed set."""
         value = self.text(key, default)
         if value not in allowed:
             raise ConfigurationError(f"{self.place}: {key} is {value!r}; supported: {_listed(allowed)}.")
         return value
 
     def texts(self, key: str, default: tuple[str, ...] | None = None) -> tuple[str, ...]:
-        """A list of texts; empty texts are allowed."""
+        """Return a list of strings, which may be empty strings."""
         if default is not None and key not in self._values:
             return default
         value = self.raw(key)

@@ -1,7 +1,6 @@
-"""The language of completion files: profiles (what an LMS's export looks like), reading and checking.
+"""The completion file format: profiles of LMS exports, reading and validation.
 
-Start at ``load_lms_profile``; then ``check_lms_file`` says whether a file may be read, and ``read_completions`` reads
-it.
+Start with ``load_lms_profile``. ``check_lms_file`` checks that a file is readable, and ``read_completions`` reads it.
 """
 
 from shared.lms.files.non_staff import NonStaffReading

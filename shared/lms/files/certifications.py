@@ -1,4 +1,4 @@
-"""From rows of a certification report to where people stand with their certifications."""
+"""Parses the rows of a certification report into certification statuses."""
 
 from collections.abc import Mapping
 
@@ -9,10 +9,10 @@ from shared.lms.files.wrong import Wrong
 
 
 class StandingReading(Reading):
-    """How the values of our own files about certifications are understood: they speak in our words."""
+    """Parses rows of the bridge's own status files, which already use its status names."""
 
     def take(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[Wrong]]:
-        """Return a row's fields and everything that is wrong with them."""
+        """Return a row's fields and validation errors."""
         fields, wrong = self._understood(values)
         if fields.get("status") not in (*STATUSES, HISTORY, GONE):
             wrong.append(self._wrong(LmsCode.L107, "status"))
@@ -21,16 +21,16 @@ class StandingReading(Reading):
 
 
 class CertificationReading(Reading):
-    """How the values of a certification report are understood.
+    """Parses the rows of a certification report.
 
-    Totara keeps dates for people who are certified, before the window opens and while it is open, and for nobody else.
-    Its status tells whether the way to the next certification was begun; another column tells whether it is due.
+    Totara keeps dates only for people who are certified, before or during the renewal window. Its status column shows
+    whether recertification has begun; another column shows whether it is due.
     """
 
     def take(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[Wrong]]:
-        """Return a row's fields and everything that is wrong with them. Blank values count as missing.
+        """Return a row's fields and validation errors. Blank values count as missing.
 
-        ``status`` is missing where the report does not say it and there is no completion to tell it by.
+        ``status`` is missing if the report omits it and there is no completion to infer it from.
         """
         fields, wrong = self._understood(values)
         self._tell_status(fields, wrong)
@@ -40,7 +40,7 @@ class CertificationReading(Reading):
         return fields, wrong
 
     def _tell_status(self, fields: dict[str, str], wrong: list[Wrong]) -> None:
-        """Bring the status into our words: what the column of renewals says stands above it."""
+        """Map the status to the bridge's names. The renewal column takes precedence."""
         renewal = self._profile.statuses.get(fields.pop("renewal", "").casefold())
         said = fields.get("status", "")
         if "status" in self._fixed:
@@ -52,6 +52,6 @@ class CertificationReading(Reading):
         if renewal in ("window-open", "expired"):
             status = renewal
         elif "completed_at" in fields and status in ("", "assigned"):
-            status = "window-open" if status else "certified"  # who has a date and goes on, is on the way to the next
+            status = "window-open" if status else "certified"  # completed before and assigned again means recertifying
         if status:
             fields["status"] = status

@@ -1,4 +1,4 @@
-"""From rows of a trust's own list to people who are not in ESR, with what is wrong with each."""
+"""Parses and validates the rows of a trust's list of people who are not in ESR."""
 
 import re
 from collections.abc import Mapping
@@ -18,19 +18,19 @@ KINDS: Final = frozenset({"volunteer", "student", "bank", "honorary", "other"})
 ACTIONS: Final = frozenset({"put", "remove"})
 
 NEEDED: Final = ("reference", "kind", "last_name", "start")
-"""Fields of someone who is put on the list; of one who is removed the reference will do."""
+"""Fields required to add a person. Removal needs only the reference."""
 
 _NAMES: Final = ("first_name", "middle_names", "last_name")
 
 _CENTURIES: Final = ("1900", "2100")
-"""Years between which people are born and begin, as texts; what ends may end never."""
+"""The range of years for birth and start dates, as strings. End dates are unbounded."""
 
 _REFERENCE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,39}")
-"""It becomes part of the account's id number, so it keeps to signs that every LMS takes."""
+"""The reference becomes part of the account's idnumber, so it allows only characters that every LMS accepts."""
 
 
 class NonStaffReading:
-    """How the values of one profile are understood."""
+    """Parses non-staff rows according to one profile."""
 
     def __init__(self, profile: LmsProfile) -> None:
         self._profile = profile
@@ -39,9 +39,9 @@ class NonStaffReading:
         self._headers = {field.name: field.header for field in profile.fields}
 
     def take(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[Wrong]]:
-        """Return a row's fields and everything that is wrong with them. Blank values count as missing.
+        """Return a row's fields and validation errors. Blank values count as missing.
 
-        ``action`` is always there afterwards. Dates are ISO.
+        ``action`` is always set in the result. Dates are ISO.
         """
         fields = {name: text for name, value in values.items() if (text := plain(value.strip()))} | self._fixed
         wrong = [self._wrong(RecordCode.R106, name) for name, value in fields.items() if "\0" in value]
@@ -64,7 +64,7 @@ class NonStaffReading:
         return fields, wrong
 
     def _words(self, fields: dict[str, str]) -> list[Wrong]:
-        """Check what has to be one of a few words, or of a certain form."""
+        """Validate the fields that have a fixed set of values or a format."""
         wrong = []
         if fields["action"] not in ACTIONS:
             wrong.append(self._wrong(RecordCode.R104, "action"))
@@ -78,7 +78,7 @@ class NonStaffReading:
         return wrong
 
     def _days(self, fields: dict[str, str]) -> list[Wrong]:
-        """Bring dates into ISO form."""
+        """Convert dates to ISO format and validate them."""
         wrong = []
         for name in self._profile.subject.times:
             if name in fields:

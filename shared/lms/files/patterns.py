@@ -1,4 +1,4 @@
-"""The forms of dates and times that a profile names."""
+"""Reads and validates a profile's date and time formats."""
 
 import re
 from datetime import datetime
@@ -26,7 +26,7 @@ def zone_of(times: Section) -> ZoneInfo:
 
 
 def formats_of(times: Section, name: str) -> tuple[str, ...]:
-    """Return the forms a field may have. Raises ConfigurationError."""
+    """Return the formats that a field may have. Raises ConfigurationError."""
     formats = times.texts(name, (ISO,))
     for one in formats:
         if one != ISO and not _tells_a_day(one):
@@ -49,5 +49,5 @@ def _tells_a_day(pattern: str) -> bool:
 
 
 def has_month_first(form: str) -> bool:
-    """Tell whether a form writes numbers with the month before the day."""
+    """Return whether a numeric format has the month before the day."""
     return _MONTH_FIRST.match(form) is not None

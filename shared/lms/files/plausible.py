@@ -1,4 +1,4 @@
-"""Dates of a completion that are well formed and cannot be right."""
+"""Detects completion dates that are well formed but implausible."""
 
 from datetime import date, timedelta
 from typing import Final

@@ -1,7 +1,7 @@
-"""A profile of completion files: everything that is particular to one LMS's export, read from YAML.
+"""Completion file profiles: the details of one LMS's export, loaded from YAML.
 
-An LMS that exports other columns needs another YAML file, never other code. ``docs/lms-files.md`` says what may stand
-in it.
+An LMS that exports other columns needs only another YAML file, never different code. ``docs/lms-files.md`` describes
+the format.
 """
 
 from collections.abc import Mapping
@@ -21,13 +21,13 @@ from shared.saved.headings import Further, Heading, Headings
 from shared.saved.text import NotTextError
 
 OWN: Final = "esrbridge-completions"
-"""The name of the profile that is this project's own form."""
+"""The name of the profile for the bridge's own format."""
 
 NON_STAFF: Final = "esrbridge-non-staff"
 """The name of the profile of a trust's list of people who are not in ESR."""
 
 STANDINGS: Final = "totara-standings"
-"""The name of the profile of what the plugin in Totara tells."""
+"""The name of the profile for statuses from the Totara plugin."""
 
 Needed = Literal["value", "column", "nothing"]
 PersonForm = Literal["vpd-person_id", "person_id"]
@@ -65,12 +65,12 @@ class Field:
 
 @dataclass(frozen=True, slots=True)
 class LmsProfile:
-    """One form of completion files, ready for use. Made by ``load_lms_profile``; safe to share.
+    """One completion file format, created by ``load_lms_profile``. Safe to share.
 
-    ``quote`` is empty when nothing is quoted. ``formats`` holds, for each date or time (``subject.times``), the forms a
-    value may have, tried in order: ``iso`` or a pattern as ``datetime.strptime`` takes it. ``zone`` is meant by times
-    without offset. ``ignore_rows_without`` names a field; a row in which it is blank tells of no completion.
-    ``statuses``: our words for a certification's states by the file's texts, in small letters.
+    ``quote`` is empty when nothing is quoted. ``formats`` lists, for each date or time (``subject.times``), the formats
+    to try in order: ``iso`` or a ``datetime.strptime`` pattern. ``zone`` applies to times without an offset.
+    ``ignore_rows_without`` names a field; a row in which it is blank is not a completion. ``statuses`` maps the file's
+    status texts, in lower case, to the bridge's names.
     """
 
     name: str
@@ -100,7 +100,7 @@ class LmsProfile:
 
     @property
     def current(self) -> bool:
-        """Whether its files are reports that tell everything anew as it stands now: who is missing there is gone."""
+        """Whether its files are full snapshots, so that anyone missing from one is no longer assigned."""
         return self.subject == SUBJECTS["certifications"] and not any(
             one.name == "status" and one.fixed == HISTORY for one in self.fields
         )
@@ -112,7 +112,7 @@ def lms_profiles() -> list[str]:
 
 
 def is_lms_profile(name_or_path: str | Path) -> bool:
-    """Tell whether this is a profile of completion files, not one of ESR files. Raises ConfigurationError."""
+    """Return whether this is a completion file profile, not an ESR one. Raises ConfigurationError."""
     if not _is_path(name_or_path):
         return name_or_path in _built_in()
     return "lms_profile" in _source(name_or_path)
@@ -121,14 +121,14 @@ def is_lms_profile(name_or_path: str | Path) -> bool:
 def load_lms_profile(name_or_path: str | Path) -> LmsProfile:
     """Load a profile by its built-in name (``esrbridge-completions``) or from a YAML file.
 
-    Text with a slash or ending in ``.yaml`` or ``.yml`` is a path. Raises ConfigurationError with a sentence that
-    names the mistake and its place.
+    A string with a slash or ending in ``.yaml`` or ``.yml`` is a path. Raises ConfigurationError naming the mistake and
+    its location.
     """
     return _build(_source(name_or_path))
 
 
 def completions_profile(name_or_path: str) -> LmsProfile:
-    """Return a profile of files of the LMS. Raises ConfigurationError, also for one of other files."""
+    """Load a completion or certification profile. Raises ConfigurationError for any other."""
     profile = load_lms_profile(name_or_path)
     if profile.subject not in (SUBJECTS["completions"], SUBJECTS["certifications"]):
         raise ConfigurationError(f"{name_or_path} is no profile of completion files")
@@ -137,7 +137,7 @@ def completions_profile(name_or_path: str) -> LmsProfile:
 
 @cache
 def own_profile() -> LmsProfile:
-    """Return the profile of this project's own form."""
+    """Return the profile for the bridge's own format."""
     return load_lms_profile(OWN)
 
 
@@ -149,7 +149,7 @@ def non_staff_profile() -> LmsProfile:
 
 @cache
 def standings_profile() -> LmsProfile:
-    """Return the profile of the files in which we write what the plugin in Totara tells."""
+    """Return the profile of the files that archive statuses from the Totara plugin."""
     return load_lms_profile(STANDINGS)
 
 
@@ -236,7 +236,7 @@ def _check_fields(columns: Section, fields: tuple[Field, ...], subject: Subject)
 
 
 def _statuses(source: Section, fields: tuple[Field, ...], subject: Subject) -> dict[str, str]:
-    """Return our words by the texts that stand for them, in small letters."""
+    """Map the file's status texts, in lower case, to the bridge's status names."""
     fixed = next((one.fixed for one in fields if one.name == "status"), "")
     if fixed and fixed not in (*STATUSES, HISTORY):
         raise ConfigurationError(f"{source.place}: status may be fixed as one of {', '.join((*STATUSES, HISTORY))}.")

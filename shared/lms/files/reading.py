@@ -1,4 +1,4 @@
-"""From rows to completions under our own names, with what is wrong with each."""
+"""Reads rows as completions with normalised field names and validation errors."""
 
 from collections.abc import Iterator
 from datetime import date
@@ -20,10 +20,10 @@ __all__ = ["Completion", "Reading", "derived_reference", "read_completions", "re
 
 
 class Completion(msgspec.Struct, frozen=True):
-    """One row, read. ``line``: where it begins; ``last_line`` and ``offset``: where reading can go on.
+    """One parsed row. It begins at ``line``; reading can resume from ``last_line`` and ``offset``.
 
-    ``fields`` holds what is not blank, under our own names and in our own form; a value that is at fault stays as it
-    was written. ``ignored``: the row tells of no completion; of a report's row the fields are there all the same.
+    ``fields`` holds the non-blank values, normalised; an invalid value stays as written. ``ignored`` means that the row
+    is not a completion; an ignored report row still has its fields.
     """
 
     line: int
@@ -36,7 +36,7 @@ class Completion(msgspec.Struct, frozen=True):
 
 
 def reading_of(profile: LmsProfile, vpd: str, today: date | None = None) -> "Reading | NonStaffReading":
-    """Return how the values of a profile are understood, by what its files tell of."""
+    """Return the row parser for a profile's subject."""
     if profile.subject == SUBJECTS["certifications"]:
         return CertificationReading(profile, vpd, today)
     if profile.subject == SUBJECTS["standings"]:
@@ -54,10 +54,10 @@ def read_completions(
     position: int = 0,
     today: date | None = None,
 ) -> Iterator[Completion]:
-    """Yield the rows of a file whose structure is sound, from the place behind an earlier one on.
+    """Yield the rows of a structurally valid file, optionally resuming after an earlier row.
 
-    ``position`` counts completions from 1. Raises UnreadableFileError when the structure is not sound after all;
-    OSError goes through.
+    ``position`` counts completions from 1. Raises UnreadableFileError if the structure is invalid after all; OSError
+    propagates.
     """
     reading = reading_of(profile, vpd, today)
     with path.open("rb") as file:

@@ -1,4 +1,4 @@
-"""What files of the LMS and of a trust may tell of: the kinds of record, and the fields this bridge knows of each."""
+"""The record types that LMS and trust files can contain, and the fields of each."""
 
 from dataclasses import dataclass
 from typing import Final
@@ -12,17 +12,17 @@ FIELDS: Final = (
     "course_idnumber",
     "method",
 )
-"""What this bridge knows of a completion, under its own names."""
+"""The bridge's field names for a completion."""
 
 WITHDRAWN: Final = "withdrawn"
-"""A field of a completion that most files do not have: ``yes`` says that the LMS has taken it back."""
+"""An optional completion field: ``yes`` means that the LMS has withdrawn the completion."""
 
 MANDATORY: Final = FIELDS[:4]
 
 
 @dataclass(frozen=True, slots=True)
 class Subject:
-    """What files tell of: the kind of record a row becomes, and the fields this bridge knows of it."""
+    """The content of a file: the record type of its rows, and that type's fields."""
 
     record: str
     fields: tuple[str, ...]
@@ -85,10 +85,10 @@ SUBJECTS: Final = {
 }
 
 STATUSES: Final = ("assigned", "certified", "window-open", "expired")
-"""Where a person stands with a certification (Totara's four states)."""
+"""A person's possible statuses in a certification (Totara's four states)."""
 
 HISTORY: Final = "history"
 """The status of a completion that is not the current one."""
 
 GONE: Final = "gone"
-"""Said of somebody who is in a current report no more; of files, only those of standings say so themselves."""
+"""The status of someone who has left a snapshot report. Only the bridge's status files state it explicitly."""

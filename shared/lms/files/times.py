@@ -1,4 +1,4 @@
-"""Dates and times of a file: in the forms of its profile, else as people and spreadsheets write them."""
+"""Parses dates and times in a profile's formats, falling back to common human and spreadsheet formats."""
 
 import re
 from datetime import UTC, date, datetime
@@ -12,14 +12,14 @@ from shared.lms.files.profile import LmsProfile
 from shared.saved.days import moment_of
 
 _MOST: Final = 20_000
-"""Times that are remembered as they were read: the same few days stand in most rows, and reading one costs most."""
+"""Cache size. Most rows repeat the same few dates, and parsing them is the costliest step."""
 
 _LONG_MONTHS: Final = re.compile(r"\b(?:June|July|Sept)\b", re.IGNORECASE)
 """Months that British English abbreviates to more than three letters, or not at all."""
 
 
 class Times(dict[str, str]):
-    """What the texts of one date or time of a profile mean, in ISO 8601; empty for what is none."""
+    """Caches the ISO 8601 form of one field's date or time texts; empty for an invalid one."""
 
     __slots__ = ("_name", "_profile")
 
@@ -53,7 +53,7 @@ class Times(dict[str, str]):
                 return said
             if told.tzinfo is None:
                 return said if self._profile.zone == LONDON else self._placed(told)
-            told.astimezone(LONDON)  # its day is asked for later, and the first and last days of all have none
+            told.astimezone(LONDON)  # its local date is needed later, and overflows at the ends of the calendar
         except (msgspec.ValidationError, OverflowError):
             return ""
         return said
@@ -76,10 +76,10 @@ class Times(dict[str, str]):
             return ""
 
     def _placed(self, told: datetime) -> str:
-        """Say a time of the profile's zone with its offset. Without one a time is taken for UK time, and may stay."""
+        """Format a time in the profile's zone with an offset, because a time without one is read as UK time."""
         return told.replace(tzinfo=self._profile.zone).astimezone(UTC).astimezone(LONDON).isoformat()
 
 
 def times_of(profile: LmsProfile) -> dict[str, Times]:
-    """Return how the dates and times of a profile are understood, by field."""
+    """Return a date parser for each of a profile's date and time fields."""
     return {name: Times(profile, name) for name in profile.subject.times}

@@ -1,4 +1,4 @@
-"""Checks a completion file: its structure before anything of it is taken, or everything for ``esrbridge validate``."""
+"""Validates a completion file: its structure before loading, or everything for ``esrbridge validate``."""
 
 import hashlib
 from collections import Counter
@@ -25,7 +25,7 @@ _PROGRESS_EVERY: Final = 10_000
 
 @dataclass(frozen=True, slots=True)
 class LmsStructure:
-    """What one pass over a file found. ``faults`` is empty for a file whose rows may be taken."""
+    """The result of a structure check. ``faults`` is empty if the rows may be loaded."""
 
     data_records: int
     faults: tuple[Fault, ...]
@@ -33,7 +33,7 @@ class LmsStructure:
     sha256: str = ""
     record_type: str = "completion"
     warnings: tuple[Fault, ...] = ()
-    """About the file as a whole; they do not keep it back."""
+    """Warnings about the whole file. They do not block loading."""
 
     @property
     def records_by_type(self) -> Mapping[str, int]:
@@ -43,7 +43,7 @@ class LmsStructure:
 
 @dataclass(frozen=True, slots=True)
 class LmsValidation:
-    """What a file's check found, in the shape of ``shared.esr.validate.Validation``."""
+    """The result of validating a file, in the shape of ``shared.esr.validate.Validation``."""
 
     status: Literal["valid", "faults", "refused"]
     structure: LmsStructure
@@ -55,9 +55,9 @@ class LmsValidation:
 
 
 def check_lms_file(path: Path, profile: LmsProfile, *, max_faults: int = 100) -> LmsStructure:
-    """Read the whole file once, in bounded memory: is it text, is the header the profile's, has each row its columns.
+    """Check the encoding, header and column counts in one pass, in bounded memory.
 
-    Bad content is never an exception; OSError goes through. The checksum is left out.
+    Invalid content never raises; OSError propagates. The checksum is not computed.
     """
     faults, records = FaultList(max_faults), 0
     warnings: tuple[Fault, ...] = ()
@@ -89,10 +89,10 @@ def _find_date_columns(profile: LmsProfile, table: Table) -> list[tuple[str, int
 def validate_lms_file(
     path: Path, profile: LmsProfile, *, vpd: str | None = None, progress: Callable[[int], None] | None = None
 ) -> LmsValidation:
-    """Check structure first, then every row; ``vpd``: the trust whose people they must be.
+    """Check the structure, then every row. ``vpd`` is the trust that the people must belong to.
 
-    ``progress`` hears how many rows were checked, now and then. Bad content is never an exception; OSError goes
-    through.
+    ``progress`` is called periodically with the number of rows checked. Invalid content never raises; OSError
+    propagates.
     """
     found = check_lms_file(path, profile, max_faults=MAX_LISTED)
     with path.open("rb") as file:

@@ -1,4 +1,4 @@
-"""How the values of a row are understood: texts, people, moments; and the rows of completion files."""
+"""Parses the values in a completion file's rows: text, person IDs and dates."""
 
 import hashlib
 from collections.abc import Iterator, Mapping
@@ -16,13 +16,13 @@ from shared.saved.spoilt import SPOILT, restore_whole_number
 from shared.saved.typed import plain
 
 _TAKEN_BACK: Final = {"yes": "yes", "true": "yes", "1": "yes", "no": "", "false": "", "0": ""}
-"""What the field ``withdrawn`` may say, in any capitals; what is not withdrawn has no such field."""
+"""Accepted values of ``withdrawn``, in any case. The field is dropped if the completion is not withdrawn."""
 
 _DERIVED_FROM: Final = ("user_idnumber", "certification_idnumber", "completed_at")
 
 
 class Reading:
-    """How the values of one profile, for one trust, are understood. ``vpd`` empty: of any trust.
+    """Parses rows for one profile and trust. An empty ``vpd`` accepts any trust.
 
     Without ``today``, completions in the future pass; ``competency`` checks those again when it stores them.
     """
@@ -37,7 +37,7 @@ class Reading:
         self._headers = {field.name: field.header for field in profile.fields}
 
     def take(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[Wrong]]:
-        """Return a completion's fields and everything that is wrong with them. Blank values count as missing."""
+        """Return a completion's fields and validation errors. Blank values count as missing."""
         fields, wrong = self._understood(values)
         if self._derives:
             fields["reference"] = derived_reference(fields)
@@ -45,7 +45,7 @@ class Reading:
         return fields, wrong
 
     def _understood(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[Wrong]]:
-        """Return texts without outer blanks, the person and the times in our own form."""
+        """Strip the values, and normalise the person ID and the dates."""
         fields: dict[str, str] = {}
         wrong: list[Wrong] = []
         row = "".join(values.values())
@@ -67,7 +67,8 @@ class Reading:
                     wrong.append(self._wrong(LmsCode.L103, name))
         if WITHDRAWN in fields:
             self._tell_withdrawn(fields, wrong)
-        if not wrong and "completed_at" in fields and WITHDRAWN not in fields:  # a wrong date can be taken back
+        # a completion with a wrong date can be withdrawn
+        if not wrong and "completed_at" in fields and WITHDRAWN not in fields:
             wrong += self._check_dates(fields)
         return fields, wrong
 
@@ -78,7 +79,7 @@ class Reading:
         return [self._wrong(LmsCode.L110, *impossible)] if impossible else []
 
     def _odd(self, name: str, text: str) -> Iterator[Wrong]:
-        """Yield what is wrong with a text whatever it stands for."""
+        """Yield the validation errors that apply to any field."""
         if "\0" in text:
             yield self._wrong(RecordCode.R106, name)
         if len(text) > LONGEST_TEXT:
@@ -96,7 +97,7 @@ class Reading:
             fields[WITHDRAWN] = told
 
     def _identify(self, fields: dict[str, str], wrong: list[Wrong]) -> None:
-        """Bring the person into the form ``<vpd>-<person id>``."""
+        """Normalise the person ID to ``<vpd>-<person id>``."""
         said = fields.get("user_idnumber")
         if said is None:
             return

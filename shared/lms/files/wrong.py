@@ -1,4 +1,4 @@
-"""What can be said against a row."""
+"""The validation error type for the fields of a row."""
 
 from dataclasses import dataclass
 from typing import Final
@@ -12,7 +12,7 @@ LONGEST_TEXT: Final = 255
 
 @dataclass(frozen=True, slots=True)
 class Wrong:
-    """One thing wrong with one field; the text holds no value."""
+    """A validation error in one field. The text never contains the value."""
 
     code: Code
     field: str
@@ -20,5 +20,5 @@ class Wrong:
 
     @property
     def warning(self) -> bool:
-        """Whether the row is taken all the same."""
+        """Whether the row is still loaded."""
         return is_warning(self.code)

@@ -1,7 +1,7 @@
-"""One call of Moodle's web service, and what its answer means.
+"""Calls Moodle's web service and classifies the response.
 
-The HTTP status says next to nothing, so the body decides: an object with ``exception`` is an error. Only POST is used,
-with the token first in the body, so that neither it nor personal data stands in anybody's access log.
+The HTTP status means little, so the body decides: an object with ``exception`` is an error. Only POST is used, with the
+token first in the body, so that neither it nor personal data appears in access logs.
 """
 
 from collections.abc import Callable, Sequence
@@ -34,11 +34,11 @@ _FORM: Final = {"Content-Type": "application/x-www-form-urlencoded"}
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """What became of a call.
+    """The outcome of a call.
 
-    done: ``value`` is what the function returned. refused: nothing was done, the reason is not told. conflict: the
-    database refused. odd: another error; the call is over, but what it did must be looked up. lost: nobody can tell
-    yet, it may still be going on. barred: ``finding`` has to be put right first.
+    done: ``value`` is the function's result. refused: nothing was done, with no reason given. conflict: the database
+    rejected it. odd: another error; the call is over, but its effect must be looked up. lost: unknown, and it may still
+    be running. barred: ``finding`` must be fixed first.
     """
 
     verdict: Verdict
@@ -87,10 +87,10 @@ class MoodleCall:
         return reply
 
     async def exchange(self, function: str, pairs: Sequence[tuple[str, str]]) -> Reply:
-        """Call a function; what a person has to put right is a reply like the others.
+        """Call a function, returning configuration problems as replies instead of raising them.
 
-        Raises LmsUnavailableError when the site is away, and LmsBusyError when it asks us to slow down: then nothing
-        was done. Raises LmsMisconfiguredError for a form too long to be read whole, which is not sent.
+        Raises LmsUnavailableError if the site is unavailable and LmsBusyError if it is rate limiting; nothing was done
+        in either case. Raises LmsMisconfiguredError, without sending, if the form is too long.
         """
         form = [("wstoken", self._token()), ("wsfunction", function), ("moodlewsrestformat", "json"), *pairs]
         body = urlencode(form, encoding="utf-8").encode()
@@ -117,7 +117,7 @@ def _reply(response: httpx2.Response) -> Reply:
     if status == HTTPStatus.REQUEST_TIMEOUT:
         raise LmsUnavailableError("the request did not reach Moodle in time (HTTP 408)")
     if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
-        # A proxy that would not wait any longer; behind it the call may go on.
+        # A proxy timed out; the call may still be running behind it.
         return Reply("lost")
     if status != HTTPStatus.OK:
         return Reply("barred", finding=describe_redirect(response) if response.is_redirect else errors.ADDRESS)

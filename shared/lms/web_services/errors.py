@@ -1,6 +1,6 @@
-"""What Moodle's error codes mean for us. Its texts are translated, may hold personal data, and are never read.
+"""Maps Moodle's error codes to ours. Its texts are translated, may hold personal data, and are never read.
 
-A code may itself hold HTML and what somebody typed, so one that is not known by name is not shown either.
+A code may itself contain HTML and user input, so unknown codes are not shown either.
 """
 
 from collections.abc import Mapping
@@ -9,7 +9,7 @@ from typing import Final
 from shared.lms.finding import Finding
 
 AWAY: Final = frozenset({"sitemaintenance", "dbconnectionfailed", "upgraderunning"})
-"""The site says by HTTP 200 that it is not there; the same call can be made later."""
+"""Codes, sent with HTTP 200, that mean the site is unavailable. The call can be retried later."""
 
 REFUSED: Final = "invalidparameter"
 """A parameter or a rule: the same code for all of them, and the whole call is refused."""
@@ -47,7 +47,7 @@ BARRED: Final[Mapping[str, Finding]] = {
         "service-account-locked", "The service account must change its password first; do so, or take the mark away."
     ),
 }
-"""What a person has to put right before anything works, by Moodle's code."""
+"""Problems that an operator must fix first, by Moodle's code."""
 
 ADDRESS: Final = _finding(
     "address-wrong",

@@ -1,1 +1,1 @@
-"""Who is signed in, and who may do what."""
+"""Authentication and authorisation."""

@@ -1,4 +1,4 @@
-"""Local accounts, for a demonstration on one's own machine. Nothing in ``bridge.yaml`` can turn them on."""
+"""Local accounts for a demo on the user's own machine. They cannot be enabled from ``bridge.yaml``."""
 
 import secrets
 from dataclasses import dataclass, field
@@ -21,13 +21,13 @@ ACCOUNTS: Final[dict[str, tuple[RoleName, ...]]] = {
 
 @dataclass(frozen=True, slots=True)
 class DemoAccounts:
-    """Invented people who share one password, made anew at each start."""
+    """Fictional users who share one password, generated at each start."""
 
     config: BridgeConfig
     password: str = field(default_factory=lambda: secrets.token_urlsafe(9))
 
     def check(self, account: str, password: str) -> Caller | None:
-        """Return who signs in, or None."""
+        """Return the user for these credentials, or None."""
         right = secrets.compare_digest(password.encode(), self.password.encode())
         roles = ACCOUNTS.get(account)
         if roles is None or not right:

@@ -1,4 +1,4 @@
-"""Who may use the console's API: machines with a token, by the same rights as people on pages."""
+"""Authorises API requests. Machine tokens have the same rights model as users of the pages."""
 
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass
@@ -18,14 +18,14 @@ _BRIDGE_RIGHTS: Final = frozenset(right for role in BRIDGE_TOKEN_ROLES for right
 
 @dataclass(frozen=True, slots=True)
 class Machine:
-    """A machine with a token of its own."""
+    """An API client with its own token."""
 
     token: str
     caller: Caller
 
 
 def machines(settings: ConsoleSettings, served: Sequence[str]) -> list[Machine]:
-    """Return the machines of the settings. Raises ConfigurationError when a token cannot be read or is too short."""
+    """Return the configured API clients. Raises ConfigurationError if a token is unreadable or too short."""
     found = []
     for one in settings.tokens:
         try:
@@ -40,14 +40,14 @@ def machines(settings: ConsoleSettings, served: Sequence[str]) -> list[Machine]:
 
 
 def api_guard(bridge_token: str, known: Sequence[Machine]) -> Guard:
-    """Return the check that every route of the API depends on.
+    """Return the authorisation dependency for every API route.
 
-    ``bridge_token`` is the one token that services share. Whoever has it may say in whose name it acts, so it may
-    do no more than ``BRIDGE_TOKEN_ROLES``. A machine acts in its own name.
+    ``bridge_token`` is shared by the services. Its holder can claim to act for anyone, so it is limited to
+    ``BRIDGE_TOKEN_ROLES``. A client with its own token acts under its own name.
     """
 
     async def check(request: Request, given: Bearer) -> AsyncIterator[None]:
-        """Deny by default: no token, no right, no route in the table."""
+        """Deny by default: reject a missing token, a missing right or an unlisted route."""
         token = given.credentials if given is not None else ""
         caller = next((one.caller for one in known if is_same_token(token, one.token)), None)
         if caller is None and not is_same_token(token, bridge_token):
@@ -73,6 +73,6 @@ async def _in_own_name(request: Request, caller: Caller) -> None:
     try:
         said = await request.json()
     except ValueError:
-        return  # the route itself says what is wrong with it
+        return  # the route reports the invalid body
     if isinstance(said, dict) and said.get("who", caller.who) != caller.who:
         raise HTTPException(403, f"this token acts as {caller.who} and as nobody else")

@@ -1,7 +1,7 @@
-"""Sign-in by OpenID Connect: authorization code with PKCE (OpenID Connect Core 1.0, RFC 7636, RFC 9207).
+"""OpenID Connect sign-in: authorization code with PKCE (OpenID Connect Core 1.0, RFC 7636, RFC 9207).
 
-Signatures and claims are checked by joserfc; only algorithms with a key pair are taken, so nobody can sign with what
-everybody knows. Nothing that the provider says is put into an error's text.
+joserfc verifies signatures and claims. Only asymmetric algorithms are accepted, so a token cannot be signed with a
+public value. Error messages never include text from the provider.
 """
 
 import base64
@@ -37,16 +37,16 @@ class SignInError(BridgeError):
 
 
 class GroupsLeftOutError(SignInError):
-    """The provider knows somebody's groups and does not tell them, as there are too many for its token.
+    """The provider omitted the user's groups because there are too many for a token.
 
-    Microsoft Entra ID does so above 200 groups, and names a place in its directory instead, which is closed to us.
+    Microsoft Entra ID does this above 200 groups and gives a directory URL instead, which we cannot access.
     """
 
     code = "SIGN_IN_GROUPS"
 
 
 class ProviderUnavailableError(BridgeError):
-    """The identity provider does not answer as it should."""
+    """The identity provider is unreachable or returned an invalid response."""
 
     code = "SIGN_IN_UNAVAILABLE"
     retryable = True
@@ -54,7 +54,7 @@ class ProviderUnavailableError(BridgeError):
 
 @dataclass(frozen=True, slots=True)
 class _Endpoints:
-    """What the provider says of itself."""
+    """The provider's discovery metadata."""
 
     authorize: str
     token: str
@@ -62,13 +62,13 @@ class _Endpoints:
     userinfo: str
     sign_out: str
     issuer_told: bool
-    """Whether answers carry the issuer (RFC 9207)."""
+    """Whether authorization responses include the issuer (RFC 9207)."""
     by_body: bool
-    """Whether the client's secret has to stand in the body."""
+    """Whether the client secret must be sent in the request body."""
 
 
 class Provider:
-    """An identity provider, asked over HTTP."""
+    """An HTTP client for an OpenID Connect identity provider."""
 
     def __init__(
         self,
@@ -77,9 +77,9 @@ class Provider:
         served: list[str],
         transport: httpx2.AsyncBaseTransport | None = None,
     ) -> None:
-        """Take ``served``, the trusts of this bridge: ``*`` in a grant stands for them. ``secret`` is read anew.
+        """Create the client. ``served`` lists the trusts that ``*`` in a grant expands to.
 
-        ``transport`` takes the network's place.
+        ``secret`` is called on each use. ``transport`` replaces the network.
         """
         self._transport = transport
         if settings.sign_in is None or settings.address is None:
@@ -94,17 +94,17 @@ class Provider:
 
     @property
     def callback(self) -> str:
-        """Where the provider sends people back to; it has to know this address."""
+        """The redirect URI, which must be registered with the provider."""
         return f"{self._address}/sign-in/callback"
 
     @property
     def origin(self) -> str:
-        """Where a form of ours may lead in the end: to the provider, when somebody signs out."""
+        """The provider's origin, to which the sign-out form redirects."""
         parts = urlsplit(self._settings.issuer)
         return f"{parts.scheme}://{parts.netloc}"
 
     async def start(self, begun: Begun) -> str:
-        """Return the provider's address to send somebody to. Raises ProviderUnavailableError."""
+        """Return the authorization URL to redirect the user to. Raises ProviderUnavailableError."""
         endpoints = await self._discover()
         challenge = base64.urlsafe_b64encode(hashlib.sha256(begun.verifier.encode()).digest()).rstrip(b"=").decode()
         asked = {
@@ -120,9 +120,9 @@ class Provider:
         return f"{endpoints.authorize}{'&' if '?' in endpoints.authorize else '?'}{urlencode(asked)}"
 
     async def finish(self, begun: Begun, answer: Mapping[str, str]) -> Caller:
-        """Return who came back. Raises SignInError when they cannot be let in, ProviderUnavailableError.
+        """Complete a sign-in and return the user. Raises SignInError or ProviderUnavailableError.
 
-        GroupsLeftOutError, one of the former, is for them to be told.
+        GroupsOmittedError, a SignInError, should be shown to the user.
         """
         endpoints = await self._discover()
         if not secrets.compare_digest(answer.get("state", "").encode(), begun.state.encode()):
@@ -150,7 +150,7 @@ class Provider:
         return named or (claim == "groups" and claims.get("hasgroups") in (True, "true"))
 
     async def sign_out(self) -> str:
-        """Return the provider's address that ends its own session; empty when it has none or is not asked to."""
+        """Return the provider's end-session URL; empty if it has none or the setting is off."""
         if not self._settings.sign_out_everywhere:
             return ""
         endpoints = await self._discover()
@@ -204,7 +204,7 @@ class Provider:
         return await self._ask("POST", endpoints.token, data=said, auth=login)
 
     async def _check(self, endpoints: _Endpoints, token: str, nonce: str) -> dict[str, Any]:
-        """Return the claims of an ID token that is sound, for us, of now and of this sign-in."""
+        """Validate an ID token's signature, issuer, audience, expiry and nonce, and return its claims."""
         claims = await self._verified(endpoints, token)
         rules = jwt.JWTClaimsRegistry(
             leeway=self._settings.clock_skew_seconds,
@@ -225,7 +225,7 @@ class Provider:
         return claims
 
     async def _verified(self, endpoints: _Endpoints, token: str) -> dict[str, Any]:
-        """Check the signature; a key that is not known may have been made since the keys were fetched."""
+        """Verify the signature, fetching the keys again on failure in case they were rotated."""
         for fetch in (self._keys is None, True):
             if fetch:
                 self._keys = _understood(await self._ask("GET", endpoints.keys))
@@ -237,7 +237,7 @@ class Provider:
         raise SignInError("the identity provider's token is not signed with a key of its own")
 
     async def _more(self, endpoints: _Endpoints, token: str, claims: dict[str, Any]) -> dict[str, Any]:
-        """Ask for claims that do not stand in the token; what the token says, counts."""
+        """Fetch additional claims from the userinfo endpoint. The token's claims take precedence."""
         said = await self._ask("GET", endpoints.userinfo, headers={"Authorization": f"Bearer {token}"})
         if said.get("sub") != claims["sub"]:
             raise SignInError("the identity provider tells of somebody else")
@@ -260,7 +260,7 @@ class Provider:
 
 
 def _understood(said: Mapping[str, Any]) -> KeySet:
-    """Return the keys of a set. One of a kind that is not known here is passed over, as RFC 7517 wants in section 5."""
+    """Parse a JWK set, skipping keys of unknown types as RFC 7517 section 5 recommends."""
     keys = []
     listed = said.get("keys")
     for one in listed if isinstance(listed, list) else []:
@@ -272,7 +272,7 @@ def _understood(said: Mapping[str, Any]) -> KeySet:
 
 
 def _same_kind(said: Mapping[str, Any], name: str, issuer: str) -> str:
-    """Return an endpoint. Where the issuer is reached by https, so is it."""
+    """Return an endpoint URL, which must use HTTPS if the issuer does."""
     address = said.get(name)
     if not isinstance(address, str) or urlsplit(address).scheme not in {"https", urlsplit(issuer).scheme}:
         raise ProviderUnavailableError(f"the identity provider names no usable {name}")

@@ -1,7 +1,7 @@
-"""Who may do what, as data. No I/O here.
+"""The permission tables. No I/O.
 
-``ROLES`` says what a role may do at a trust, ``API`` and ``PAGES`` what each route asks for. A route that stands in
-neither is closed to everybody, and a page without a row cannot even be built.
+``ROLES`` lists each role's rights at a trust; ``API`` and ``PAGES`` list the right each route requires. A route in
+neither is denied to everyone, and a page without an entry cannot be built.
 """
 
 from collections.abc import Iterable, Mapping
@@ -14,40 +14,41 @@ from shared.config.console import RoleName
 
 
 class Right(Enum):
-    """What somebody may be entitled to at a trust."""
+    """A permission that a user can have at a trust."""
 
     SEE = auto()
     """See what happened: nights, files, dead letters. Personal values are masked."""
     SETTINGS = auto()
     """See how a trust is configured. Secrets are never shown."""
     REVEAL = auto()
-    """See a personal value, one at a time, with a reason that is written down."""
+    """Reveal one personal value at a time, with an audited reason."""
     PERSON = auto()
-    """See and hand out all that is held of one person, with a reason that is written down."""
+    """View and export all data held about one person, with an audited reason."""
     NAMES = auto()
-    """See by name who lacks what, with a reason that is written down."""
+    """See by name who is not compliant, with an audited reason."""
     MEND = auto()
-    """Edit, replay, assign, hold, annotate; send completions again, withdraw them, give them up.
+    """Edit, replay, assign, hold and annotate; resend, withdraw or abandon completions.
 
-    Also: say whether two records of ESR are one human, and have everything told again."""
+    Also decide whether two ESR records are the same person, and start a resync.
+    """
     DISCARD = auto()
-    """Close a case without a replay, and take that back."""
+    """Discard a dead letter without replaying it, and undo that."""
     MATCH = auto()
-    """Decide whose account in the LMS is whose, and take that back."""
+    """Match people to LMS accounts, and undo a match."""
     RELEASE = auto()
-    """Let a run go that a guard holds, or refuse it."""
+    """Release or refuse a run that a guard is holding."""
     DRAFT = auto()
     """Edit, check, preview and discard a draft of the mappings."""
     APPLY = auto()
-    """Put drafted mappings into force, and go back to those before."""
+    """Activate draft mappings, and roll back to the previous version."""
     APPROVE = auto()
-    """Agree to what another has proposed."""
+    """Approve another user's proposal."""
     AUDIT = auto()
-    """See who did what."""
+    """View the audit log."""
 
 
 class Open(Enum):
-    """What asks for no right at a trust."""
+    """Access levels for routes that need no right at a trust."""
 
     PUBLIC = auto()
     """Anybody, signed in or not."""
@@ -73,7 +74,7 @@ ROLES: Final[Mapping[RoleName, frozenset[Right]]] = MappingProxyType(
 ALL_ROLES: Final[tuple[RoleName, ...]] = get_args(RoleName)
 
 BRIDGE_TOKEN_ROLES: Final[tuple[RoleName, ...]] = ("operator", "auditor")
-"""What the one token may do that services and the command line share: never approve, as it tells nobody apart."""
+"""Roles of the token shared by services and the CLI. It cannot approve, as it does not identify a user."""
 
 _LETTERS: Final = "/v1/trusts/{vpd}/dead-letters"
 _LETTER: Final = f"{_LETTERS}/{{letter}}"
@@ -229,21 +230,21 @@ PAGES: Final[Mapping[tuple[str, str], Right | Open]] = MappingProxyType(
 
 @dataclass(frozen=True, slots=True)
 class Caller:
-    """Somebody, or some machine, that was recognised."""
+    """An authenticated user or API client."""
 
     who: str
-    """As audits name them."""
+    """The identifier recorded in the audit log."""
     name: str
-    """As pages greet them."""
+    """The display name."""
     roles: Mapping[str, frozenset[RoleName]]
-    """By trust. A trust that does not stand here does not exist for them."""
+    """Roles by trust. Trusts that are not listed are hidden from the caller."""
 
     def rights(self, vpd: str) -> frozenset[Right]:
-        """Return what they may do at a trust."""
+        """Return the caller's rights at a trust."""
         return frozenset(right for role in self.roles.get(vpd, ()) for right in ROLES[role])
 
     def may(self, vpd: str, right: Right) -> bool:
-        """Whether they may do this at this trust."""
+        """Whether the caller has this right at this trust."""
         return right in self.rights(vpd)
 
     @property
@@ -255,7 +256,7 @@ class Caller:
 def granted(
     grants: Iterable[tuple[str, Iterable[RoleName]]], every_trust: Iterable[str]
 ) -> dict[str, frozenset[RoleName]]:
-    """Return roles by trust. ``*`` stands for every trust served; trusts that are not served give nothing."""
+    """Return roles by trust. ``*`` means every trust served; grants for other trusts are ignored."""
     served = list(every_trust)
     found: dict[str, set[RoleName]] = {}
     for trust, roles in grants:

@@ -1,6 +1,6 @@
-"""Who is signed in, kept in PostgreSQL: several replicas know the same sessions, and signing out ends one for good.
+"""Sessions, stored in PostgreSQL so that replicas share them and sign-out is final.
 
-Moments are real ones, whatever the business clock says: a rehearsal that stops the clock must not stop the limits.
+Timestamps use real time, not the business clock: a rehearsal that stops the clock must not stop expiry.
 """
 
 import hashlib
@@ -21,23 +21,23 @@ from shared.service.request_context import use_request
 
 NO_TRUST: Final = ""
 SIGN_IN_TIME: Final = timedelta(minutes=10)
-"""How long somebody may take at the identity provider."""
+"""How long a user may take at the identity provider."""
 WINDOW: Final = timedelta(minutes=15)
-"""Attempts to sign in are counted for so long."""
+"""The window in which sign-in attempts are counted."""
 SEEN_EVERY: Final = timedelta(minutes=1)
-"""A session in use is written down as seen so often, not at every request."""
+"""How often a session's last activity is written, to avoid a write per request."""
 
 Now = Callable[[], datetime]
 
 
 def real_now() -> datetime:
-    """Return the present moment."""
+    """Return the current real time."""
     return datetime.now(UTC)
 
 
 @dataclass(frozen=True, slots=True)
 class Session:
-    """Somebody signed in."""
+    """A signed-in user's session."""
 
     id: str
     caller: Caller
@@ -46,7 +46,7 @@ class Session:
 
 @dataclass(frozen=True, slots=True)
 class Begun:
-    """A sign-in on its way through the identity provider."""
+    """A sign-in that has not yet returned from the identity provider."""
 
     state: str
     nonce: str
@@ -55,7 +55,7 @@ class Begun:
 
 
 class Sessions:
-    """Sessions, sign-ins under way, attempts, and the record of who did what."""
+    """Stores sessions, pending sign-ins, attempt counts and audit entries."""
 
     def __init__(self, engine: AsyncEngine, limits: SessionLimits, now: Now = real_now) -> None:
         self._engine = engine
@@ -64,7 +64,7 @@ class Sessions:
         self._now = now
 
     async def open(self, caller: Caller) -> str:
-        """Begin a session; return the cookie's value. It is always a new one, so that none can be planted."""
+        """Start a session and return its cookie value, which is always new to prevent session fixation."""
         cookie = secrets.token_urlsafe(32)
         now = self._now()
         async with self._engine.begin() as connection:
@@ -88,7 +88,7 @@ class Sessions:
         return cookie
 
     async def find(self, cookie: str, *, by_hand: bool) -> Session | None:
-        """Return a session that is within its limits. Only what somebody does ``by_hand`` keeps it from going idle."""
+        """Return the session unless it has expired. Only user activity (``by_hand``) resets the idle timer."""
         if not cookie:
             return None
         now = self._now()
@@ -112,7 +112,7 @@ class Sessions:
         await self.write_down(NO_TRUST, session.caller.who, "signed out")
 
     async def begin(self, path: str) -> tuple[str, Begun]:
-        """Begin a sign-in; return the cookie's value and what goes to the identity provider."""
+        """Start a sign-in. Return the cookie value and the parameters for the identity provider."""
         cookie = secrets.token_urlsafe(32)
         begun = Begun(secrets.token_urlsafe(24), secrets.token_urlsafe(24), secrets.token_urlsafe(48), path)
         now = self._now()
@@ -134,7 +134,7 @@ class Sessions:
         return cookie, begun
 
     async def come_back(self, cookie: str) -> Begun | None:
-        """Take a sign-in that comes back from the identity provider; each can be taken once."""
+        """Consume a pending sign-in when the user returns from the provider. Each can be used once."""
         mine = (SIGN_INS.c.vpd == NO_TRUST) & (SIGN_INS.c.id == hashed(cookie))
         async with self._engine.begin() as connection:
             row = (await connection.execute(delete(SIGN_INS).where(mine).returning(*SIGN_INS.c))).first()
@@ -143,7 +143,7 @@ class Sessions:
         return Begun(row.state, row.nonce, row.verifier, row.next)
 
     async def attempt(self, subject: str, most: int) -> bool:
-        """Count an attempt to sign in; return whether it may go on. All replicas count together."""
+        """Count a sign-in attempt and return whether it is within the limit, across all replicas."""
         now = self._now()
         query = upsert(ATTEMPTS).values(vpd=NO_TRUST, id=hashed(subject), number=1, since=now)
         counted = query.on_conflict_do_update(
@@ -157,7 +157,7 @@ class Sessions:
         return (number or 0) <= most
 
     async def forgive(self, subject: str) -> None:
-        """Forget attempts after one that succeeded."""
+        """Reset the attempt count after a successful sign-in."""
         async with self._engine.begin() as connection:
             await connection.execute(
                 delete(ATTEMPTS).where(ATTEMPTS.c.vpd == NO_TRUST, ATTEMPTS.c.id == hashed(subject))
@@ -166,7 +166,7 @@ class Sessions:
     async def write_down(
         self, vpd: str, who: str, deed: str, *, subject: str = "", column: str = "", why: str = ""
     ) -> None:
-        """Add to the record of who did what."""
+        """Add an entry to the audit log."""
         async with self._engine.begin() as connection:
             await connection.execute(
                 insert(DEEDS).values(
@@ -176,5 +176,5 @@ class Sessions:
 
 
 def hashed(secret: str) -> str:
-    """Return what is stored in a secret's place."""
+    """Return the SHA-256 digest that is stored instead of a secret."""
     return hashlib.sha256(secret.encode()).hexdigest()

@@ -1,4 +1,4 @@
-"""Who did what at a trust, when and why."""
+"""The audit log pages: who did what at a trust, when and why."""
 
 import json
 from collections.abc import AsyncIterator
@@ -35,7 +35,7 @@ COLUMNS: Final = (
 
 
 async def listing(visit: Visit, wrong: tuple[str, str] | None = None) -> Response:
-    """List deeds that match, the newest first, in pages. ``wrong``: what is wrong with a field."""
+    """List matching audit entries, newest first, paginated. ``field_error`` is a validation error to show."""
     asked, problem = _asked(visit)
     problem = wrong or problem
     place = Place.of(visit.asked("before"))
@@ -56,7 +56,7 @@ async def listing(visit: Visit, wrong: tuple[str, str] | None = None) -> Respons
 
 
 async def find_person(visit: Visit) -> Response:
-    """Lead to the deeds about a person. The number comes by a form; its keyed hash stands in the address."""
+    """Redirect to a person's audit entries. The ID is posted, and only its keyed hash appears in the URL."""
     number = visit.form.get("person", "").strip()[:60]
     if not number:
         return await listing(visit, ("person", "Enter a person ID"))
@@ -64,7 +64,7 @@ async def find_person(visit: Visit) -> Response:
 
 
 async def download(visit: Visit) -> Response:
-    """Send all that matches as CSV. That somebody took it is written down, too."""
+    """Stream all matching entries as CSV. The download is itself audited."""
     asked, problem = _asked(visit)
     if problem:
         return await listing(visit)
@@ -80,7 +80,7 @@ async def download(visit: Visit) -> Response:
 
 
 def _asked(visit: Visit) -> tuple[Asked, tuple[str, str] | None]:
-    """Return what is asked for, and which field is wrong."""
+    """Parse the filter from the query string; return it with the first validation error."""
     problem: tuple[str, str] | None = None
     days: dict[str, datetime | None] = {"since": None, "until": None}
     for name in days:
@@ -104,7 +104,7 @@ def _asked(visit: Visit) -> tuple[Asked, tuple[str, str] | None]:
 
 
 def _told(row: dict[str, Any]) -> dict[str, Any]:
-    """Return a row as the page shows it: what changed as one list, without empty names of columns."""
+    """Prepare a row for display: list the changed values and drop empty column names."""
     changed = [
         {"name": name, "before": row["before"].get(name), "after": row["after"].get(name)}
         for name in sorted(row["before"].keys() | row["after"].keys())

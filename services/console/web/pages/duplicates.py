@@ -1,6 +1,6 @@
-"""Duplicates: records of ESR that may be one human, side by side, and what operators say of them.
+"""Pages for reviewing ESR records that may be the same person.
 
-A pair is named by a form and never by an address, which a history or a log would keep.
+A pair is identified in a posted form, never in a URL, which browser history or logs would retain.
 """
 
 from typing import Any, Final
@@ -47,7 +47,7 @@ async def listing(visit: Visit) -> Response:
 
 
 async def more(visit: Visit) -> Response:
-    """Show the next of them; where the last page ended are two people, so it comes by a form."""
+    """Show the next page. The cursor contains two person IDs, so it is posted."""
     return await _list(visit, told(visit, "state", 20), told(visit, "after", 200))
 
 
@@ -75,7 +75,7 @@ async def show(visit: Visit) -> Response:
 
 
 async def reveal(visit: Visit) -> Response:
-    """Show one field of both, after writing down of each who looked and why."""
+    """Reveal one field of both records, after auditing the access for each person."""
     if not visit.may(Right.REVEAL):
         raise PageError(403, "Your roles at this trust do not include this.")
     one, field, why = await _one(visit), told(visit, "field", 100), why_of(visit)
@@ -93,7 +93,7 @@ async def reveal(visit: Visit) -> Response:
 
 
 async def decide(visit: Visit) -> Response:
-    """Say that the two are one human or are not, or take that back."""
+    """Record that the two records are or are not the same person, or undo that decision."""
     one, decision, why = await _one(visit), told(visit, "decision"), why_of(visit)
     if decision not in _offered(one):
         return _pair(visit, one, 422, problem=("decision", "Choose what they are"))
@@ -116,7 +116,7 @@ async def _one(visit: Visit, *, reveal: bool = False) -> Json:
 
 
 def _offered(one: Json) -> list[str]:
-    """Return what can be said of a pair as it stands."""
+    """Return the decisions available in the pair's current state."""
     decided = one["state"] in ("same", "different")
     return [name for name in CHOICES if name != one["state"] and (decided or name != "undo")]
 

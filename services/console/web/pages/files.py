@@ -1,4 +1,4 @@
-"""Files: which came, what became of one, and of any line of it."""
+"""Pages that list received files and show the outcome of a file or one of its lines."""
 
 from typing import Any, Final
 
@@ -27,21 +27,21 @@ STATES: Final = {
     "discarded": ("grey", "Discarded"),
     "ignored": ("grey", "Ignored"),
 }
-"""Colour and words for a file's status; what is at work is blue."""
+"""The colour and label of each file status; files in progress are blue."""
 STATUSES: Final = (
     "received", "checked", "held", "ready", "splitting", "split", "complete", "quarantined", "refused", "discarded",
 )  # fmt: skip
-"""Where a file can stand, as ``ingest`` says."""
+"""The file statuses that ``ingest`` reports."""
 
 
 async def listing(visit: Visit) -> Response:
-    """List files, the newest first, in pages: each knows where the older and the newer ones begin."""
+    """List files, newest first, with cursors for the older and newer pages."""
     status, after, before = visit.asked("status"), visit.asked("after"), visit.asked("before")
     if status not in ("", *STATUSES):
         raise PageError(404, "There is no such status.")
     said = {"status": status, "after": after, "before": "" if after else before}
     found = await _page(visit, {name: value for name, value in said.items() if value})
-    if said["before"] and len(found) <= PAGE:  # the first page, which is to be a whole one
+    if said["before"] and len(found) <= PAGE:  # back at the first page, which should be full
         said["before"] = ""
         found = await _page(visit, {"status": status} if status else {})
     more = len(found) > PAGE
@@ -73,7 +73,7 @@ async def _page(visit: Visit, said: dict[str, Any]) -> list[dict[str, Any]]:
 
 
 async def decide(visit: Visit) -> Response:
-    """Release, discard or check again one arrival."""
+    """Release, discard or recheck a received file."""
     name, decision, why = str(visit.request.path_params["name"]), told(visit, "decision"), why_of(visit)
     place = told(visit, "place", 20) or "file-1"
     if decision not in CHOICES:
@@ -89,7 +89,7 @@ async def decide(visit: Visit) -> Response:
 
 
 async def show(visit: Visit, status: int = 200, trouble: tuple[str, str] | None = None) -> Response:
-    """Show every arrival of a name, its account, what may be done, and on request what became of one line."""
+    """Show each file received under a name, its line counts, available actions and optionally one line."""
     name = str(visit.request.path_params["name"])
     arrivals = await _read(visit, ingest.GET_FILE.at(visit.vpd, name))
     line, fate, problem = visit.asked("line"), None, ""
@@ -108,7 +108,7 @@ async def show(visit: Visit, status: int = 200, trouble: tuple[str, str] | None 
         trust=visit.trust,
         name=name,
         arrivals=shown,
-        at_work=at_work and not asks,  # what somebody fills in is not renewed under their hands
+        at_work=at_work and not asks,  # do not refresh while the user may be filling in a form
         live=at_work and not asks and visit.asked("updates") != "off",
         line=line,
         fate=fate,

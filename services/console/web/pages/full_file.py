@@ -1,4 +1,4 @@
-"""Asking ESR for a full file, which makes up for files that are missing."""
+"""The page for requesting a full file from ESR, to make up for missing files."""
 
 from typing import Final
 
@@ -18,12 +18,12 @@ DONE: Final = "ESR is asked. The request leaves with the next delivery, and the 
 
 
 async def show(visit: Visit) -> Response:
-    """Show what was asked for before."""
+    """Show earlier requests."""
     return await _page(visit, done=DONE if visit.asked("done") else "")
 
 
 async def ask(visit: Visit) -> Response:
-    """Ask for one."""
+    """Request a full file."""
     why = why_of(visit)
     if not why:
         return await _page(visit, 422, problem=("why", SAY_WHY))

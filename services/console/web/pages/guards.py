@@ -1,4 +1,4 @@
-"""Guards: runs that wait until somebody lets them go, with how many, what share and whom; let go or refused."""
+"""The approvals page: suspensions and files held by a guard until an operator releases or refuses them."""
 
 import asyncio
 from typing import Any, Final
@@ -26,7 +26,7 @@ from shared.network.service_client import RefusedError
 PEOPLE: Final = 20
 DAYS: Final = 10
 HELD: Final = 1000
-"""Held files that are looked at: a trust has a few."""
+"""The limit on held files fetched; a trust normally has only a few."""
 DONE: Final = {
     "release": "They are released: the accounts are closed within minutes. What comes later is not released.",
     "refuse": "It is written down. They stay held until what brought them is put right.",
@@ -40,7 +40,7 @@ CHOICES: Final = (
 
 
 async def listing(visit: Visit) -> Response:
-    """Show what waits, and what was decided about such things before."""
+    """Show pending approvals and earlier decisions."""
     return await _page(visit, done=DONE.get(visit.asked("done"), ""))
 
 
@@ -68,14 +68,14 @@ async def _page(visit: Visit, status: int = 200, **said: Any) -> Response:  # no
 
 
 def _share(waiting: Json | None) -> str:
-    """Return the share of open accounts that would be closed, with one decimal."""
+    """Return the share of active accounts that would be suspended, to one decimal place."""
     if not waiting or not waiting["accounts"]:
         return "0%"
     return f"{100 * waiting['suspensions'] / waiting['accounts']:.1f}%"
 
 
 async def _held(visit: Visit) -> list[Json] | None:
-    """Return the held files that an operator may let in, each with what may be done. None: nobody can tell."""
+    """Return the held files that can be released, with their actions. None if ``ingest`` is unavailable."""
     found = await fetch_optional(visit, ingest.LIST_FILES.at(visit.vpd), status="held", limit=HELD)
     if found is None:
         return None
@@ -92,7 +92,7 @@ async def _held(visit: Visit) -> list[Json] | None:
 
 
 async def suspensions(visit: Visit) -> Response:
-    """Release or refuse the suspensions that the visitor saw waiting."""
+    """Release or refuse the pending suspensions that the user was shown."""
     decision, why, expected = told(visit, "decision"), why_of(visit), number_of(told(visit, "expected"))
     if decision not in ("release", "refuse"):
         return await _page(visit, 422, problem=("suspensions-decision", "Choose what to do"))
@@ -107,7 +107,7 @@ async def suspensions(visit: Visit) -> Response:
 
 
 async def file(visit: Visit) -> Response:
-    """Let a held file in, or discard it."""
+    """Release or discard a held file."""
     name, decision, why = str(visit.request.path_params["name"]), told(visit, "decision"), why_of(visit)
     place = told(visit, "place", 20) or "file-1"
     if decision not in deciding.CHOICES:

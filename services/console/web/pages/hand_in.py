@@ -1,4 +1,4 @@
-"""Handing in a file that did not come by itself, such as one that ESR's service desk has sent by mail."""
+"""The page for uploading a file manually, such as one e-mailed by ESR's service desk."""
 
 from typing import Any, Final
 
@@ -29,7 +29,7 @@ async def show(visit: Visit) -> Response:
 
 
 async def take(visit: Visit) -> Response:
-    """Hand the file on to the service that keeps files, as it is."""
+    """Pass the uploaded file to ``ingest`` unchanged."""
     upload = visit.files.get("file", uploads.Upload())
     name, content = upload.name, upload.content
     origin, why = told(visit, "origin"), why_of(visit)

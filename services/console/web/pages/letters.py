@@ -1,4 +1,4 @@
-"""Dead letters: by cause, one of them, and what is done with it."""
+"""Pages that list dead letters, show one and act on it."""
 
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import datetime
@@ -34,12 +34,12 @@ DONE: Final = {
     "note": "The note is written down.",
 }
 HANDED_ON: Final = ("code", "cause", "file", "line", "assignee", "staff_hash")
-"""What of a search goes with records that are chosen for a plan."""
+"""The search fields passed on when records are selected for a replay plan."""
 _LONGEST_LINE: Final = 10
 
 
 async def listing(visit: Visit) -> Response:
-    """List dead letters that match, in pages, and the causes of all in the same state."""
+    """List matching dead letters, paginated, with the causes of all those in the same state."""
     state = visit.asked("state") or "open"
     if state not in STATES:
         raise PageError(404, "There is no such state.")
@@ -59,7 +59,7 @@ async def listing(visit: Visit) -> Response:
 
 
 async def find_staff(visit: Visit) -> Response:
-    """List dead letters about a staff number. It comes by a form, so that it stands in no address and no log."""
+    """List dead letters for a staff number. It is posted, so that it appears in no URL or log."""
     number = visit.form.get("staff", "").strip()[:60]
     if not number:
         return await _list(visit, Search(), "", "", "Enter a staff number")
@@ -67,7 +67,7 @@ async def find_staff(visit: Visit) -> Response:
 
 
 def search_of(form: Mapping[str, str]) -> Search:
-    """Return the open records that a form of the list is about. A staff number comes as its keyed hash."""
+    """Build a search for open records from the list's form. A staff number arrives as its keyed hash."""
     said = {name: form.get(name, "").strip()[:300] for name in HANDED_ON}
     line = said["line"]
     return Search(
@@ -81,7 +81,7 @@ def search_of(form: Mapping[str, str]) -> Search:
 
 
 async def choose_again(visit: Visit, problem: str) -> Response:
-    """List what a form of the list was about once more, and say what is wrong with the choice."""
+    """Show the list again with a validation error about the selection."""
     return await _list(visit, search_of(visit.form), "", "", pick_problem=problem)
 
 
@@ -118,12 +118,12 @@ async def _list(
 
 
 async def show(visit: Visit) -> Response:
-    """Show one, its values masked."""
+    """Show a dead letter with its values masked."""
     return await _page(visit, done=DONE.get(visit.asked("done"), ""))
 
 
 async def reveal(visit: Visit) -> Response:
-    """Show one value of one, after writing down who looked at it and why."""
+    """Reveal one value of a dead letter, after auditing who viewed it and why."""
     column, why = visit.form.get("column", ""), _why(visit)
     row = await _row(visit)
     fields = showing.fields_of(store.message_of(row))
@@ -138,7 +138,7 @@ async def reveal(visit: Visit) -> Response:
 
 
 async def edit(visit: Visit) -> Response:
-    """Change one column of the record, and send it where that is asked for."""
+    """Change one column of the record, and replay it if requested."""
     column, expected = visit.form.get("column", ""), visit.form.get("edits", "")
     if not column:
         return await _page(visit, 422, problem=("edit-column", "Choose the column to change"))
@@ -169,7 +169,7 @@ async def undo(visit: Visit) -> Response:
 
 
 async def look_after(visit: Visit) -> Response:
-    """Assign it, hold it, link it to a ticket, or write a note beside it: whatever the form says."""
+    """Assign a dead letter, put it on hold, link a ticket or add a note, as chosen in the form."""
     kind = visit.form.get("kind", "")
     value = visit.form.get("value", "").strip()[:200]
     until: datetime | None = None
@@ -242,7 +242,7 @@ async def _page(visit: Visit, status: int = 200, **said: Any) -> Response:  # no
 
 
 async def _history(visit: Visit, letter: str) -> list[dict[str, Any]]:
-    """Return what was done with a letter and who looked at it, the newest first; values are nowhere."""
+    """Return the actions on a dead letter and the reveals of it, newest first, without values."""
     looked = select(DEEDS.c.at, DEEDS.c.who, DEEDS.c.column, DEEDS.c.why)
     async with visit.site.reader.trust(visit.vpd) as connection:
         done = await audit.read(connection, visit.vpd, letter=letter, limit=500)

@@ -1,4 +1,4 @@
-"""The learning management system: whether it lets the bridge work, and trying it again at once."""
+"""The LMS page: connection status and an immediate retry."""
 
 import asyncio
 from typing import Final
@@ -23,12 +23,12 @@ DONE: Final = "The LMS is tried again now. Load this page again in a minute to s
 
 
 async def show(visit: Visit) -> Response:
-    """Show how it stands."""
+    """Show the LMS connection status."""
     return await _page(visit, done=DONE if visit.asked("done") else "")
 
 
 async def try_again(visit: Visit) -> Response:
-    """Have it tried at once, as after its administrators have put something right."""
+    """Retry the LMS now, for example after its administrators have fixed a problem."""
     why = why_of(visit)
     if not why:
         return await _page(visit, 422, problem=("why", SAY_WHY))
@@ -53,7 +53,7 @@ async def _page(visit: Visit, status: int = 200, **said: object) -> Response:
 
 
 def secrets_of(trust: TrustConfig) -> list[str]:
-    """Return the files with which the bridge signs in at the trust's LMS and directory."""
+    """Return the paths of the credential files for the trust's LMS and directory."""
     directory = trust.accounts.directory
     files = (*trust.lms.named_secret_files, directory.password_file)
     return [str(one) for one in files if one]

@@ -1,4 +1,4 @@
-"""Matches: people of whom it is not certain which account in the LMS is theirs, side by side, and who decided what."""
+"""Pages for matching people to LMS accounts when the match is uncertain, and for past decisions."""
 
 from typing import Any, Final
 
@@ -41,12 +41,12 @@ DONE: Final = {
 }
 PAGE: Final = 50
 MOST_PEOPLE: Final = 5
-"""People with one staff number: more than one is rare."""
+"""The limit on people per staff number; more than one is rare."""
 LARGEST: Final = 2**63 - 2
 
 
 async def listing(visit: Visit) -> Response:
-    """List the people to decide about, and what was decided, a page of it."""
+    """List the open matches and one page of past decisions."""
     after = visit.asked("after")
     place = number_of(after, LARGEST)
     if after and not place:
@@ -57,7 +57,7 @@ async def listing(visit: Visit) -> Response:
 
 
 async def find(visit: Visit) -> Response:
-    """Show what was decided about one person. The staff number comes by a form, so that it stands in no address."""
+    """Show the decisions about one person. The staff number is posted, so that it appears in no URL."""
     number = told(visit, "staff", 60)
     if not number:
         decided = await _decided(visit, limit=PAGE)
@@ -93,12 +93,12 @@ async def _list(visit: Visit, status: int = 200, **said: Any) -> Response:  # no
 
 
 async def show(visit: Visit) -> Response:
-    """Show a person and the accounts in question side by side, values hidden."""
+    """Show a person and the candidate accounts side by side, with values masked."""
     return await _page(visit, await _open(visit))
 
 
 async def reveal(visit: Visit) -> Response:
-    """Show one field, of the person and of each account, after writing down who looked and why."""
+    """Reveal one field of the person and each account, after auditing who viewed it and why."""
     one, field, why = await _open(visit), told(visit, "field", 100), why_of(visit)
     if field not in _fields(one):
         return await _page(visit, one, 422, problem=("reveal-field", "Choose the field you need to see"))
@@ -115,7 +115,7 @@ async def reveal(visit: Visit) -> Response:
 
 
 async def decide(visit: Visit) -> Response:
-    """Say which account is theirs, or that none is."""
+    """Link the person to an account, or decide that they need a new one."""
     one, why = await _open(visit), why_of(visit)
     verdict, _, lms_id = told(visit, "decision").partition(":")
     if verdict not in ("link", "new"):
@@ -126,7 +126,7 @@ async def decide(visit: Visit) -> Response:
 
 
 async def undo(visit: Visit) -> Response:
-    """Take a link back."""
+    """Undo a link."""
     one, why = await _linked(visit), why_of(visit)
     if not why:
         return visit.page("people/match_undo.html", 422, trust=visit.trust, one=one, problem=("undo-why", SAY_WHY))
@@ -134,7 +134,7 @@ async def undo(visit: Visit) -> Response:
 
 
 async def ask_undo(visit: Visit) -> Response:
-    """Show what taking a link back means, before it is done."""
+    """Show the confirmation page for undoing a link."""
     return visit.page("people/match_undo.html", trust=visit.trust, one=await _linked(visit), problem=None)
 
 
@@ -152,7 +152,7 @@ async def _act(visit: Visit, person_id: str, verdict: str, why: str, lms_id: str
 
 
 async def _open(visit: Visit) -> Json:
-    """Return the question that the address stands for."""
+    """Return the open match identified by the URL."""
     wanted, handle = _handle(visit), await handles(visit)
     for one in await fetch_json(visit, accounts.LIST_MATCHES.at(visit.vpd)):
         if handle(one["person_id"]) == wanted:
@@ -161,7 +161,7 @@ async def _open(visit: Visit) -> Json:
 
 
 async def _linked(visit: Visit) -> Json:
-    """Return the link that the address stands for: by its number, so that it may be any, however old."""
+    """Return the link identified by the URL. It is fetched by number, so its age does not matter."""
     number = number_of(told(visit, "n") or visit.asked("n"), LARGEST)
     for one in (await _decided(visit, after=number + 1, limit=1) or ()) if number else ():
         if (one["number"], one["handle"]) == (number, _handle(visit)) and one["undo"]:
@@ -172,7 +172,7 @@ async def _linked(visit: Visit) -> Json:
 async def _decided(
     visit: Visit, subject: str | None = None, after: int | None = None, *, limit: int
 ) -> list[Json] | None:
-    """Return decisions on accounts, newest first; ``undo``: it is a link that still stands. None: nobody can tell."""
+    """Return account decisions, newest first, or None if unavailable. ``undo`` marks a link that is active."""
     filters: dict[str, Any] = {"subject": subject, "after": after}
     made = await fetch_optional_json(
         visit, accounts.LIST_DECISIONS.at(visit.vpd), accounts=True, limit=limit, **filters
@@ -220,7 +220,7 @@ def _fields(one: Json) -> list[str]:
 
 
 def _with(one: Json, shown: Json, field: str) -> Json:
-    """Return the question with one field shown and the others hidden."""
+    """Return the match with one field revealed and the others masked."""
     plain = {each["lms_id"]: each["account"].get(field, "") for each in shown["candidates"]}
     person = one["person"] | ({field: shown["person"][field]} if field in shown["person"] else {})
     accounts = [

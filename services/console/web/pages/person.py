@@ -1,4 +1,4 @@
-"""One person's file: found by a form, masked until somebody says why they need it, then shown or handed out."""
+"""Subject access export pages. Values stay masked until the user gives a reason to view or download them."""
 
 from collections.abc import Callable
 from datetime import datetime
@@ -27,16 +27,16 @@ PARTS: Final = {
     "ingest": "Files",
     "console": "Records that failed",
 }
-"""What the services are called for whom the file is for."""
+"""Section titles for each service, in words meant for the data subject."""
 
 
 async def ask(visit: Visit) -> Response:
-    """Ask whose file it is about."""
+    """Show the search form."""
     return _page(visit)
 
 
 async def find(visit: Visit) -> Response:
-    """Show what is held of whoever has this number, values hidden. It comes by a form, so it stands in no address."""
+    """Show the data held about a person, masked. The number is posted, so that it appears in no URL."""
     number = visit.form.get("number", "").strip()[:LONGEST]
     if not number:
         return _page(visit, 422, problem=("number", "Enter a person ID or an employee number"))
@@ -52,7 +52,7 @@ async def find(visit: Visit) -> Response:
 
 
 async def reveal(visit: Visit) -> Response:
-    """Show or hand out the whole file, after writing down who asked for it, and why."""
+    """Show or download the full export, after auditing who requested it and why."""
     person_id = visit.form.get("person", "").strip()[:LONGEST]
     why = visit.form.get("why", "").strip()[:1000]
     if not person_id:
@@ -121,7 +121,7 @@ _FORMS: Final[dict[str, Callable[[Visit, dict[str, Any]], Response]]] = {
     "csv": _as_csv,
     "html": _as_html,
 }
-"""Forms in which a file is handed out."""
+"""The download formats."""
 
 
 def _made(file: dict[str, Any]) -> datetime:
@@ -129,7 +129,7 @@ def _made(file: dict[str, Any]) -> datetime:
 
 
 def _told(file: dict[str, Any]) -> dict[str, Any]:
-    """Return the file with every row as a list of names, values and, where the value is a code, what it means."""
+    """Return the export with each row as a list of name, value and, for a code, its meaning."""
 
     def told(service: str, section: dict[str, Any]) -> dict[str, Any]:
         rows = (

@@ -1,4 +1,4 @@
-"""Having every service tell again what it knows of a trust, because the broker may have lost some of it."""
+"""The page that makes every service republish a trust's state after the broker may have lost messages."""
 
 import asyncio
 from typing import Final
@@ -20,12 +20,12 @@ DONE: Final = "Every service has begun to tell again what it knows. This page sh
 
 
 async def show(visit: Visit) -> Response:
-    """Show what is still being told."""
+    """Show how much remains to be republished."""
     return await _page(visit, done=DONE if visit.asked("done") else "")
 
 
 async def ask(visit: Visit) -> Response:
-    """Have every service begin."""
+    """Start a resync in every service."""
     why = why_of(visit)
     if not why:
         return await _page(visit, 422, problem=("why", SAY_WHY))

@@ -1,4 +1,4 @@
-"""Plans for many dead letters, and their runs: made, looked at, approved, started, stopped, taken back."""
+"""Pages for bulk replay and discard plans: create, view, approve, start, stop and undo."""
 
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, Final, Literal
@@ -18,7 +18,7 @@ from services.console.web.site import Page, PageError, Visit
 PAGE: Final = 50
 MOST: Final = 2**63 - 1
 LIVE: Final = ("collecting", "running")
-"""States in which the page renews itself."""
+"""States in which the page refreshes automatically."""
 
 STATES: Final = {
     "collecting": ("blue", "Being collected"),
@@ -30,7 +30,7 @@ STATES: Final = {
     "stopped": ("grey", "Stopped"),
     "done": ("green", "Done"),
 }
-"""Colour and words for where a plan stands."""
+"""The colour and label of each plan state."""
 
 EXPECTED: Final = {
     "apply": "Would be applied",
@@ -56,7 +56,7 @@ BECAME: Final = {
     "discarded": "Closed without a replay",
     "undone": "Opened again",
 }
-"""What became of a record, in the order in which pages tell it."""
+"""Labels for record outcomes, in display order."""
 
 SKIPPED: Final = {
     "CHANGED": "somebody touched it after the plan was made",
@@ -99,7 +99,7 @@ async def listing(visit: Visit) -> Response:
 
 
 async def prepare(visit: Visit) -> Response:
-    """Ask what is to be done with records that were chosen in the list, and how fast."""
+    """Show the form for choosing the action and rate for the selected records."""
     picked = tuple(value for name, value in sorted(visit.form.items()) if name.startswith("pick-") and value)
     if visit.form.get("which") != "all" and not picked:
         return await letters.choose_again(visit, "Choose at least one record, or plan for all that match")
@@ -107,7 +107,7 @@ async def prepare(visit: Visit) -> Response:
 
 
 async def make(visit: Visit) -> Response:
-    """Make a plan, and show it. Nothing is sent or closed yet."""
+    """Create a plan and show it. Nothing is replayed or discarded yet."""
     ids = tuple(one for one in visit.form.get("ids", "").split() if one)[:PAGE]
     kind: Literal["replay", "discard"] = "discard" if visit.form.get("kind") == "discard" else "replay"
     if visit.form.get("kind") not in ("replay", "discard"):
@@ -129,7 +129,7 @@ async def make(visit: Visit) -> Response:
 
 
 async def show(visit: Visit) -> Response:
-    """Show one: exactly which records, what each would do, and what has become of them."""
+    """Show a plan's records with their predicted and actual outcomes."""
     return await _page(visit, done=DONE.get(visit.asked("done"), ""))
 
 
@@ -239,19 +239,19 @@ async def _page(visit: Visit, status: int = 200, **said: Any) -> Response:  # no
 
 
 def _progress(plan: Mapping[str, Any]) -> dict[str, int]:
-    """Return how many records were sent, and of how many of those what became is known."""
+    """Return the number of sent records with a known outcome, and the number that failed."""
     told = plan["letters"]
     return {"known": plan["sent"] - told.get("sent", 0), "failed": told.get("failed", 0)}
 
 
 def _pointless(plan: Mapping[str, Any]) -> bool:
-    """Whether starting the plan would send nothing, because the cause is there still."""
+    """Whether starting the plan would send nothing, because every record would fail again."""
     fails = plan["expected"].get("fail_again", 0)
     return plan["state"] == "planned" and not plan["insist"] and 0 < fails == plan["total"]
 
 
 def _offers(visit: Visit, plan: Mapping[str, Any]) -> list[str]:
-    """Return what this visitor may decide about the plan as it stands."""
+    """Return the actions available to this user in the plan's current state."""
     closes = plan["kind"] == "discard"
     by_state = {
         "collecting": ["stop"],

@@ -1,4 +1,4 @@
-"""How a trust is configured, as ``bridge.yaml`` and its defaults say. Secrets stand in files, which are not read."""
+"""Shows a trust's settings from ``bridge.yaml`` and the defaults. Secrets are in files, which are not read."""
 
 import asyncio
 import re
@@ -21,7 +21,7 @@ Row = tuple[str, str]
 
 
 ELSEWHERE: Final = {"mappings"}
-"""What has a page of its own."""
+"""Settings that have their own page."""
 FLOWS: Final = {"esr_to_lms": "From ESR", "lms_to_esr": "To ESR"}
 MODES: Final = {
     "full": "everybody and everything",
@@ -32,7 +32,7 @@ MODES: Final = {
 
 
 async def show(visit: Visit) -> Response:
-    """Show what was set for a trust, section by section; then the defaults, and the files that its profile knows."""
+    """Show a trust's explicit settings by section, then the defaults and its profile's file kinds."""
     chosen = sections(visit.trust.model_dump(mode="json", exclude_defaults=True, exclude=ELSEWHERE))
     everything = sections(visit.trust.model_dump(mode="json", exclude=ELSEWHERE))
     rest = [
@@ -55,7 +55,7 @@ async def show(visit: Visit) -> Response:
 
 
 async def _kinds(visit: Visit) -> list[tuple[str, str, str]]:
-    """Return the kinds of files that the trust's profile knows; none when it cannot be read, which is a fault."""
+    """Return the file kinds in the trust's profile; none if it is unreadable, which is a settings error."""
     try:
         profile = await asyncio.to_thread(load_profile, visit.trust.profile)
     except ConfigurationError:
@@ -65,7 +65,7 @@ async def _kinds(visit: Visit) -> list[tuple[str, str, str]]:
 
 
 def sections(config: dict[str, Any]) -> list[tuple[str, list[Row]]]:
-    """Return the settings by section, each as its path and its value in words."""
+    """Return the settings by section, each as a path and a formatted value."""
     plain = [(name, _word(name, value)) for name, value in config.items() if not isinstance(value, dict | list)]
     found = [("trust", plain)]
     for name, value in config.items():

@@ -13,7 +13,7 @@ from services.console.web.site import PageError, Visit
 
 PER_ACCOUNT: Final = 5
 PER_ADDRESS: Final = 100
-"""Attempts within a window. Many people may share one address."""
+"""The limit on attempts per window. Many users may share one IP address."""
 
 LEFT_OUT: Final = (
     "You are in so many groups that your organisation's sign-in does not say which. "
@@ -26,14 +26,14 @@ log = structlog.get_logger(__name__)
 
 
 async def sign_in(visit: Visit) -> Response:
-    """Show how to sign in, or go on where somebody is signed in."""
+    """Show the sign-in page, or redirect a user who is already signed in."""
     if visit.session is not None:
         return RedirectResponse(safe_path(visit.asked("next")), 303)
     return _form(visit, 200, "")
 
 
 async def local(visit: Visit) -> Response:
-    """Sign in with an account of the demonstration."""
+    """Sign in with a demo account."""
     demo = visit.site.demo
     if demo is None:
         raise PageError(404, "There are no local accounts here.")
@@ -49,7 +49,7 @@ async def local(visit: Visit) -> Response:
 
 
 async def start(visit: Visit) -> Response:
-    """Send somebody to the identity provider."""
+    """Redirect the user to the identity provider."""
     site = visit.site
     if site.provider is None:
         raise PageError(404, "No identity provider is configured.")
@@ -66,7 +66,7 @@ async def start(visit: Visit) -> Response:
 
 
 async def callback(visit: Visit) -> Response:
-    """Take somebody back from the identity provider."""
+    """Complete the sign-in when the user returns from the identity provider."""
     site = visit.site
     begun = await site.sessions.come_back(visit.request.cookies.get(site.cookie("sign-in"), ""))
     if site.provider is None or begun is None:
@@ -106,12 +106,12 @@ async def sign_out(visit: Visit) -> Response:
 
 
 async def signed_out(visit: Visit) -> Response:
-    """Say so."""
+    """Show the signed-out page."""
     return visit.page("frame/signed_out.html")
 
 
 def safe_path(path: str) -> str:
-    """Return a path of this site to go on to: never another site's address, however it is written."""
+    """Return the path if it is local to this site, otherwise ``/``, to prevent open redirects."""
     parts = urlsplit(path)
     inside = path.startswith("/") and not path.startswith(("//", "/\\")) and not parts.scheme and not parts.netloc
     return path if inside and "\\" not in path and path.isprintable() else "/"

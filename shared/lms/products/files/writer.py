@@ -1,7 +1,7 @@
 """Driver ``files``: each batch becomes one CSV file in the trust's ``to-lms`` folder.
 
-For trusts whose LMS is loaded by other means, and for one-shot runs with no LMS at hand. Files appear whole: they are
-written under a temporary name and renamed. What becomes of them is not known here, so answers are "accepted".
+For trusts whose LMS is loaded by other means, and for one-shot runs without an LMS. Files are written atomically, by
+renaming a temporary file. Their outcome is unknown here, so every result is "accepted".
 """
 
 import asyncio
@@ -78,12 +78,12 @@ class FilesDriver:
         return await self._write("add_evidence", header, rows)
 
     async def withdraw_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
-        """Write completions to take back."""
+        """Write completions to withdraw."""
         rows = [(one.idnumber, one.certification, one.completed_on) for one in certifications]
         return await self._write("withdraw_completion", ("idnumber", "certification", "completed_on"), rows)
 
     async def withdraw_evidence(self, evidence: Sequence[Evidence]) -> list[Answer]:
-        """Write evidence to take back."""
+        """Write evidence to withdraw."""
         rows = [(one.idnumber, one.reference) for one in evidence]
         return await self._write("withdraw_evidence", ("idnumber", "reference"), rows)
 
@@ -98,30 +98,30 @@ class FilesDriver:
         return await self._write("put_job_assignment", _JOB, [_job(one) for one in jobs])
 
     async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[Answer]:
-        """Write job assignments to take away."""
+        """Write job assignments to remove."""
         rows = [(one.idnumber, one.account) for one in jobs]
         return await self._write("remove_job_assignment", ("idnumber", "user_idnumber"), rows)
 
     async def find_account(self, idnumber: str) -> Candidate | None:
-        """Return None: a folder cannot be asked."""
+        """Return None: a folder cannot be queried."""
         del idnumber
         return None
 
     async def candidates(self, sought: Sequence[Sought]) -> list[list[Candidate]]:
-        """Return nobody: a folder cannot be asked."""
+        """Return no candidates: a folder cannot be queried."""
         return [[] for _ in sought]
 
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> Answer:
-        """Refuse: nobody was found whose account could be given another idnumber."""
+        """Reject the request: this driver finds no existing accounts to adopt."""
         del lms_id, idnumber, instead_of
         return Answer("rejected", "not-by-this-driver")
 
     async def check(self) -> list[Finding]:
-        """Return nothing: a folder takes what it is given."""
+        """Return no findings: a folder accepts anything."""
         return []
 
     async def close(self) -> None:
-        """Nothing to let go of."""
+        """Do nothing: there are no connections."""
 
     async def _write_accounts(self, operation: str, accounts: Sequence[Account]) -> list[Answer]:
         names = sorted({field.name for account in accounts for field in account.fields})
@@ -136,7 +136,7 @@ class FilesDriver:
     def _write_file(self, operation: str, header: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
         self._folder.mkdir(parents=True, exist_ok=True)
         stem = f"{operation}_{self._vpd}_{self._clock.today():%Y%m%d}"
-        # Not their count: whoever collects the files may have taken some away, and none may be written over.
+        # Use the highest number, not the count: some files may have been collected, and none may be overwritten.
         number = 1 + max((int(path.stem.rpartition("_")[2]) for path in self._folder.glob(f"{stem}_*.csv")), default=0)
         text = io.StringIO(newline="")
         writer = csv.writer(text)

@@ -1,7 +1,7 @@
-"""The second of a completion, which Moodle's report does not tell.
+"""Finds the exact timestamp of a completion, which Moodle's report omits.
 
-Moodle tells the times of a course's criteria, and a course that needs all of them is complete with the last. Where that
-cannot be asked, or does not say it (courses that need any one criterion), the report's filter is narrowed down to it.
+Moodle returns the times of a course's criteria, and a course that needs all of them is complete with the last. If that
+is unavailable or does not apply (courses that need any one criterion), a binary search on the report's filter finds it.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -18,18 +18,21 @@ _STATUS: Final = "core_completion_get_course_completion_status"
 _ALL: Final = 1
 """Moodle's number for a course that needs all of its criteria."""
 _AT_ONCE: Final = 45
-"""Accounts in one look-up: so that it fits into the shortest form that can be set."""
+"""Accounts per lookup, chosen to fit the smallest configurable form."""
 
 
 class Seconds:
-    """Finds seconds on one site. Methods raise LmsUnavailableError, LmsBusyError and LmsMisconfiguredError."""
+    """Finds completion timestamps on one site.
+
+    Methods raise LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
+    """
 
     def __init__(self, call: MoodleCall, report: Report) -> None:
         self._call = call
         self._report = report
 
     async def of(self, rows: Sequence[Row], first: int, last: int) -> dict[Row, int]:
-        """Return the second of each row, which lies between two; one that has gone from the report has none."""
+        """Return each row's timestamp between ``first`` and ``last``, omitting rows that have left the report."""
         users = await self._users({row.user for row in rows})
         courses = {name: await self._course(name) for name in sorted({row.course for row in rows})}
         found: dict[Row, int] = {}
@@ -42,7 +45,7 @@ class Seconds:
         return found
 
     async def _users(self, idnumbers: Iterable[str]) -> dict[str, int]:
-        """Return ids by idnumber. Of several with the same nobody knows which is meant."""
+        """Return user IDs by idnumber, omitting ambiguous idnumbers."""
         wanted = sorted(idnumbers)
         ids: dict[str, list[int]] = {}
         for start in range(0, len(wanted), _AT_ONCE):
@@ -58,7 +61,7 @@ class Seconds:
         return int(courses[0]["id"]) if len(courses) == 1 else 0
 
     async def _status(self, course: int, user: int) -> int:
-        """Return the last criterion's second; 0 when it is not told, or is not when the course was complete."""
+        """Return the last criterion's timestamp; 0 if it is unknown or is not the course's completion time."""
         if not course or not user:
             return 0
         answer = await self._value(_STATUS, [("courseid", str(course)), ("userid", str(user))])
@@ -70,7 +73,7 @@ class Seconds:
         return max(known, default=0) if len(known) == len(times) else 0
 
     async def _value(self, function: str, pairs: Sequence[tuple[str, str]]) -> Any:  # noqa: ANN401 - any JSON
-        """Return what a function says, None where it refuses: there is another way to the answer."""
+        """Return a function's result, or None if Moodle rejects the call, because there is a fallback."""
         reply = await self._call.exchange(function, pairs)
         if reply.verdict == "lost":
             raise LmsUnavailableError("Moodle's answer to a look-up did not arrive, or was none of Moodle's")

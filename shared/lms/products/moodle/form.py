@@ -1,7 +1,7 @@
-"""Forms for Moodle's web service: bracketed variables, counted before they are sent.
+"""Builds forms for Moodle's web service, counting the bracketed variables before sending.
 
-PHP reads only so many variables of a form and drops the rest without a word, so a form that may be too long is cut into
-several, and one account that does not fit by itself is refused by us.
+PHP silently drops form variables beyond its limit, so a long form is split into several, and an account that does not
+fit on its own is rejected.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -16,7 +16,7 @@ Key = int
 """An account's id in Moodle."""
 
 MOST: Final = 100
-"""Accounts in one call: more bring no speed, and leave more in doubt when a reply is lost."""
+"""Accounts per call. More are no faster, and leave more outcomes unknown if a response is lost."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +32,7 @@ class Entry:
         return not self.custom and set(self.values) <= {"id"}
 
     def pairs(self, index: int) -> Pairs:
-        """Return the variables of this account at its place in the list."""
+        """Return this account's form variables for the given list index."""
         user = f"users[{index}]"
         pairs = [(f"{user}[{name}]", value) for name, value in self.values.items()]
         for number, (name, value) in enumerate(self.custom):
@@ -55,7 +55,7 @@ def fits(entry: Entry, variables: int) -> bool:
 
 
 def packs(entries: Sequence[tuple[Key, Entry]], variables: int) -> Iterator[list[tuple[Key, Entry]]]:
-    """Yield the accounts in as few forms as hold them; each fits by itself."""
+    """Split the accounts into as few forms as possible. Each account must fit on its own."""
     pack: list[tuple[Key, Entry]] = []
     count, size = HEAD, 0
     for one in entries:
@@ -72,7 +72,7 @@ def packs(entries: Sequence[tuple[Key, Entry]], variables: int) -> Iterator[list
 
 
 def slices(values: Sequence[str], variables: int, taken: int) -> Iterator[Sequence[str]]:
-    """Yield values to look up in lots that fit beside ``taken`` other variables."""
+    """Yield lookup values in batches that fit alongside ``reserved`` other variables."""
     step = min(MOST, variables - HEAD - taken)
     for start in range(0, len(values), step):
         yield values[start : start + step]

@@ -1,4 +1,4 @@
-"""ESR Bridge's plugin in Moodle (``lms-plugins/moodle``): one function that does something for many rows at once."""
+"""Client for ESR Bridge's Moodle plugin (``lms-plugins/moodle``), which offers one bulk function."""
 
 import json
 from collections.abc import Sequence
@@ -11,7 +11,7 @@ from shared.lms.web_services.client import MoodleCall
 FUNCTION: Final = "local_esrbridge_ask"
 
 MOST: Final = 10_000
-"""ID numbers in one question: they stay far below the longest form."""
+"""ID numbers per request, well below the form size limit."""
 
 
 class MoodlePlugin:
@@ -25,11 +25,11 @@ class MoodlePlugin:
         self._search = search
 
     async def is_there(self) -> bool:
-        """Whether the site has the plugin, and the service account may ask it."""
+        """Whether the site has the plugin and the service account may call it."""
         return await self._search.offers(FUNCTION)
 
     async def ask(self, operation: str, rows: Sequence[Any], **given: Any) -> list[Any] | None:  # noqa: ANN401 - JSON
-        """Return an answer for each row; None when nobody knows what became of the call."""
+        """Return a result for each row, or None if the call's outcome is unknown."""
         said = json.dumps({**given, "rows": rows})
         reply = await self._call.call(FUNCTION, [("operation", operation), ("input", said)])
         if reply.verdict == "lost":
@@ -46,7 +46,7 @@ class MoodlePlugin:
         return found
 
     async def absent(self, idnumbers: Sequence[str]) -> list[str]:
-        """Return which of these ID numbers no account has; none where the site has no plugin to ask."""
+        """Return the ID numbers that no account has; empty if the site has no plugin."""
         if not idnumbers or not await self.is_there():
             return []
         missing: list[str] = []

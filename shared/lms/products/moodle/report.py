@@ -1,7 +1,7 @@
-"""Reads a custom report of Moodle: who has completed which course between two seconds.
+"""Reads a Moodle custom report of course completions within a time range.
 
-A report tells neither ids nor seconds, but its filter takes seconds. Rows of the same second change places from page to
-page, so a range that does not come in one page is halved.
+A report returns neither IDs nor timestamps, but its filter accepts timestamps. Rows with the same timestamp move
+between pages, so a range that exceeds one page is halved.
 """
 
 import html
@@ -17,17 +17,17 @@ _FILTER: Final = "core_reportbuilder_set_filters"
 _RETRIEVE: Final = "core_reportbuilder_retrieve_report"
 _TIME: Final = "completion:timecompleted"
 _RANGE: Final = 3
-"""Moodle's number for "between two moments"; both belong to it, and 0 would leave an end open."""
+"""Moodle's range operator. Both ends are inclusive, and 0 leaves an end open."""
 
 FIRST: Final = 1
-"""The first second that can be asked for, and one in which nobody completed anything."""
+"""The earliest timestamp that can be queried. No completion has it."""
 
 PAGE: Final = 5000
-"""Rows of one answer."""
+"""Rows per response."""
 
 
 class Report:
-    """One report of one site. It keeps its filter between calls, so only one may work with it at a time.
+    """One report on one site. Moodle stores its filter between calls, so it allows only one user at a time.
 
     Methods raise LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
     """
@@ -38,13 +38,13 @@ class Report:
         self._columns = columns
 
     async def check(self) -> None:
-        """Make sure that the filter is there: Moodle takes one that is not, and then shows everything."""
+        """Check that the filter exists: Moodle accepts an unknown filter and then returns everything."""
         _, total = await self._page(FIRST, FIRST, PAGE)
         if total:
             raise LmsMisconfiguredError("The report has no filter on the time of completion; add it.", "filter-missing")
 
     async def rows(self, first: int, last: int) -> set[Row]:
-        """Return what was completed in these seconds, both included; somebody enrolled in two ways is told once."""
+        """Return the completions in an inclusive time range. A person with two enrolments appears once."""
         rows, total = await self._page(first, last, PAGE)
         if total <= PAGE:
             return rows
@@ -84,7 +84,7 @@ class Report:
             raise LmsMisconfiguredError(f"The report has {number} columns, fewer than are named.", "column-missing")
 
     def _row(self, cells: list[Any]) -> Row:
-        """Return a row; its cells are made for a page, so a sign may be written as HTML writes it."""
+        """Parse a row. Its cells are rendered for a web page, so they may contain HTML entities."""
         user, course, shown = (
             html.unescape(cells[place] or "").strip()
             for place in (self._columns.user, self._columns.course, self._columns.completed)

@@ -1,7 +1,7 @@
-"""Writing calls: one account at a time for creations, as many as fit for changes.
+"""Moodle write calls: accounts are created one at a time and updated in batches.
 
-A creating call is all or nothing and does not say which of its accounts was wrong. A changing call works account by
-account and warns, but a value that does not fit its type refuses it whole: then it is halved until that one is alone.
+A create call is all or nothing and does not identify the invalid account. An update call returns warnings per account,
+but one value of the wrong type fails the whole call, so the batch is bisected to isolate it.
 """
 
 from collections.abc import Mapping, Sequence
@@ -18,16 +18,16 @@ _UPDATE: Final = "core_user_update_users"
 LOST: Final = "outcome-unknown"
 """The reply did not arrive; the call may still commit."""
 NOT_TRIED: Final = "not-tried"
-"""A reply before it was lost, so it was not sent."""
+"""Not sent, because an earlier response was lost."""
 REFUSED: Final = "refused-by-moodle"
-"""Moodle refused it and does not say why; all rules known to us were kept."""
+"""Moodle rejected it without a reason, although it passed our validation."""
 UNSURE: Final = "unsure"
-"""The call ended with an error that does not tell whether the account was changed: it must be read back."""
+"""The call failed and may or may not have changed the account, so it must be read back."""
 WRITE_FAILED: Final = "write-failed"
 """Its database refused the values."""
 
 Code = str
-"""Empty: done as far as the answer tells."""
+"""An error code. Empty if the response reported no error."""
 
 
 class MoodleWriter:
@@ -45,7 +45,7 @@ class MoodleWriter:
         return (await self._call.call(_CREATE, users_form([entry]))).verdict
 
     async def update(self, entries: Mapping[Key, Entry]) -> dict[Key, Code]:
-        """Change accounts, each of which fits; return a code for each, empty where Moodle had nothing to say."""
+        """Update accounts that each fit a form. Return a code for each, empty if Moodle gave no warning."""
         codes: dict[Key, Code] = {}
         for pack in packs(list(entries.items()), self._call.variables):
             if LOST in codes.values():

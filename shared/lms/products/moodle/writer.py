@@ -1,7 +1,7 @@
-"""Driver ``moodle-rest``: accounts and competency ratings in Moodle (4.3) by its REST web services.
+"""Driver ``moodle-rest``: accounts and competency ratings in Moodle (4.3) through its REST web services.
 
-Moodle has no job assignments like ours, so this driver takes none. Nothing it says is believed alone: who is to be
-created is looked up first, and what was written is read back.
+Moodle has no equivalent of job assignments, so this driver takes none. Responses are not trusted on their own: accounts
+are looked up before creation, and writes are read back.
 """
 
 import time
@@ -29,16 +29,16 @@ from shared.lms.web_services.client import MoodleCall
 from shared.lms.writer_port import Account, Answer, Candidate, Certification, Evidence, Finding, Sought
 
 SETTLING: Final = 60.0
-"""Seconds a call may go on at the site after we have stopped waiting for it, at the least."""
+"""The minimum time to allow for a call that is still running at the site after it timed out."""
 
 
 class MoodleRest:
-    """Accounts of one Moodle site, and what people have learnt where the trust has a competency framework there.
+    """Writes accounts to one Moodle site, and training records if the trust has a competency framework.
 
-    ``fields`` are the profile fields the trust fills, of which the options of menus matter here; ``token`` reads the
-    token for each call; ``clock`` counts seconds. Every operation raises LmsUnavailableError when the site is away,
-    LmsBusyError when it asks us to slow down, and LmsMisconfiguredError for what a person has to put right. Raises
-    ConfigurationError when ``settings.time_zone`` is no time zone.
+    ``fields`` are the trust's profile fields, used here for their menu options. ``token`` reads the token for each
+    call; ``clock`` counts seconds. Every operation raises LmsUnavailableError if the site is unavailable, LmsBusyError
+    if it is rate limiting, and LmsMisconfiguredError if an operator must act. Raises ConfigurationError if
+    ``settings.time_zone`` is invalid.
     """
 
     def __init__(
@@ -68,22 +68,22 @@ class MoodleRest:
         self._ratings = MoodleRatings(self._call, self._search, settings.moodle, self.settling, clock)
 
     async def check(self) -> list[Finding]:
-        """Look whether the site lets us work and would keep what we send."""
+        """Check that the site is usable and would store what we send."""
         if self._moodle.framework is None:
             return await checks.findings(self._call, self._search)
         found = await checks.findings(self._call, self._search, learning_checks.FUNCTIONS)
         return found or await learning_checks.findings(self._call, self._search, self._moodle)
 
     async def close(self) -> None:
-        """Let go of connections."""
+        """Close connections."""
         await self._call.close()
 
     async def ensure_account(self, accounts: Sequence[Account]) -> list[Answer]:
-        """Create accounts, or bring those that exist to these values; none is opened that somebody has suspended."""
+        """Create or update accounts. Suspended accounts stay suspended."""
         return await self._keep(accounts, self._keeper.ensure)
 
     async def update_account(self, accounts: Sequence[Account]) -> list[Answer]:
-        """Change accounts that exist; none is opened that somebody has suspended."""
+        """Update existing accounts. Suspended accounts stay suspended."""
         return await self._keep(accounts, self._keeper.update)
 
     async def suspend(self, idnumbers: Sequence[str]) -> list[Answer]:
@@ -91,7 +91,7 @@ class MoodleRest:
         return await self._flag(idnumbers, suspended=True)
 
     async def reactivate(self, idnumbers: Sequence[str]) -> list[Answer]:
-        """Open suspended accounts again."""
+        """Reactivate suspended accounts."""
         return await self._flag(idnumbers, suspended=False)
 
     async def find_account(self, idnumber: str) -> Candidate | None:
@@ -100,7 +100,7 @@ class MoodleRest:
         return candidate(rows[0]) if rows else None
 
     async def absent(self, idnumbers: Sequence[str]) -> list[str]:
-        """Return which of these accounts are not there, as far as the site can tell that at once."""
+        """Return the idnumbers that no account has, if the site can check them in bulk."""
         return await self._plugin.absent(idnumbers)
 
     async def candidates(self, sought: Sequence[Sought]) -> list[list[Candidate]]:
@@ -116,7 +116,7 @@ class MoodleRest:
             return await adopt(self._search, self._writer, lms_id, idnumber, instead_of)
 
     async def record_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
-        """Rate the competency with the certification's idnumber; the note tells the dates."""
+        """Rate the competency with the certification's idnumber, with the dates in the note."""
         return await self._ratings.record(certifications)
 
     async def add_evidence(self, evidence: Sequence[Evidence]) -> list[Answer]:
@@ -126,7 +126,7 @@ class MoodleRest:
     async def _keep(
         self, accounts: Sequence[Account], work: Callable[[Mapping[str, Account]], Awaitable[Answers]]
     ) -> list[Answer]:
-        """Do the work for all accounts that keep the rules; of one that is there twice, in its turn."""
+        """Apply an operation to all valid accounts. Repeated idnumbers go into successive batches."""
         tidied = [rules.tidy(account) for account in accounts]
         answers = [rejected(rules.fault(account, self._menus)) for account in tidied]
         sound = [index for index, answer in enumerate(answers) if not answer.code]
@@ -155,12 +155,12 @@ def _zone(name: str) -> ZoneInfo:
 
 
 def _keys(account: Account) -> tuple[str, ...]:
-    """What no two accounts made at the same time may share."""
+    """Return the lock keys that concurrently created accounts must not share."""
     return f"id/{account.idnumber}", f"name/{account.username}", f"mail/{account.email.casefold()}"
 
 
 def _turns(keys: Sequence[str]) -> list[list[int]]:
-    """Return the places of the keys in turns, none of which holds a key twice; their order is kept."""
+    """Group the keys' indexes, in order, into batches without duplicate keys."""
     turns: list[list[int]] = []
     seen: dict[str, int] = {}
     for place, key in enumerate(keys):

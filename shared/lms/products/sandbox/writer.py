@@ -27,7 +27,7 @@ AT_ONCE: Final = 200
 
 
 class SandboxDriver:
-    """Speaks to ``POST /api/operations``. ``transport`` lets the embedded mode call it without a socket."""
+    """Calls ``POST /api/operations``. ``transport`` lets the embedded mode call it without a socket."""
 
     settling: float = 1.0
 
@@ -70,11 +70,11 @@ class SandboxDriver:
         return await self._operate([_evidence(one) for one in evidence])
 
     async def withdraw_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
-        """Take completions back."""
+        """Withdraw completions."""
         return await self._operate([_completion(one) | {"operation": "withdraw_completion"} for one in certifications])
 
     async def withdraw_evidence(self, evidence: Sequence[Evidence]) -> list[Answer]:
-        """Take evidence back."""
+        """Withdraw evidence."""
         return await self._operate([_evidence(one) | {"operation": "withdraw_evidence"} for one in evidence])
 
     async def put_hierarchy(self, items: Sequence[HierarchyItem]) -> list[Answer]:
@@ -86,7 +86,7 @@ class SandboxDriver:
         return await self._operate([_job(one) for one in jobs])
 
     async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[Answer]:
-        """Take job assignments away."""
+        """Remove job assignments."""
         return await self._operate(
             [{"operation": "remove_job", "idnumber": one.account, "job": one.idnumber} for one in jobs]
         )
@@ -151,7 +151,7 @@ class SandboxDriver:
 
 @contextmanager
 def _understood() -> Iterator[None]:
-    """An answer of another shape comes from something in between (a proxy's page): the outcome is unknown."""
+    """Treat a response of unexpected shape, such as a proxy's page, as an unknown outcome."""
     try:
         yield
     except (ValueError, KeyError, TypeError, AttributeError) as error:

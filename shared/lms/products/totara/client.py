@@ -1,4 +1,4 @@
-"""Speaks to Totara's external API: a token, and lists of documents, each of which is done or refused by itself."""
+"""Client for Totara's external API: fetches a token and sends batches of independent documents."""
 
 from collections.abc import Callable, Mapping, Sequence
 from http import HTTPStatus
@@ -32,11 +32,11 @@ _UNDECIDED: Final = (HTTPStatus.INTERNAL_SERVER_ERROR, HTTPStatus.BAD_GATEWAY, H
 
 
 class LostReplyError(LmsUnavailableError):
-    """The request may have been worked on, and no usable answer came."""
+    """The request may have been processed, but no usable response arrived."""
 
 
 class TotaraCall:
-    """One site, as its service account sees it. ``secret`` is asked again for each token, so that it can be changed."""
+    """Calls one site as its service account. ``secret`` is read for each token, so it can be rotated."""
 
     def __init__(
         self,
@@ -59,7 +59,7 @@ class TotaraCall:
         await self._client.aclose()
 
     async def ask(self, document: Document) -> Reply:
-        """Return the reply to one document. Raises as ``ask_all``."""
+        """Return the reply to one document. Raises like ``request_batch``."""
         return (await self.ask_all([document]))[0]
 
     async def mutate(self, documents: Sequence[Document]) -> list[Reply]:
@@ -104,7 +104,7 @@ class TotaraCall:
             replies = self._read_replies(response, documents)
             if not any(reply.code == TOKEN for reply in replies):
                 return replies
-            self._token = ""  # nothing was done: it is looked at before the documents are
+            self._token = ""  # nothing was done: the token is checked before the documents
             if fresh:
                 break
         raise LmsMisconfiguredError(
@@ -112,7 +112,7 @@ class TotaraCall:
         )
 
     def _raise_deferred(self) -> None:
-        """Raise it once; from then on the caller keeps the pause, and an operator can end it."""
+        """Raise the deferred error once. The caller then owns the backoff, and an operator can end it."""
         deferred, self._deferred = self._deferred, None
         if deferred is not None and (seconds := deferred[1] - monotonic()) > 0:
             raise type(deferred[0])(deferred[0].sentence, retry_after_seconds=seconds)

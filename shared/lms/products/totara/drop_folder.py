@@ -1,7 +1,7 @@
-"""The folder HR Import takes its files from: one pending file of each kind, and never one over another.
+"""The drop folder that HR Import reads: one pending file of each kind, never overwritten.
 
-There is no lock on the other side. It takes a file once its checksum stands still, so a file has to appear whole; and
-one that is written over before it was taken is lost.
+Totara takes no lock. It imports a file once its checksum is stable, so files must appear atomically, and a file that is
+overwritten before import is lost.
 """
 
 import asyncio
@@ -28,33 +28,33 @@ from shared.transport.remote import LaterRemote
 
 
 class FileSlot(Protocol):
-    """Where files are put for HR Import, and where its log report is found.
+    """The folders for HR Import's input files and its log report.
 
-    Raises LmsUnavailableError while the place cannot be reached, LmsMisconfiguredError when we are not let in.
+    Raises LmsUnavailableError if they are unreachable, LmsMisconfiguredError if access is denied.
     """
 
     async def pending(self, name: str) -> bool:
-        """Whether a file of this name still waits to be taken."""
+        """Whether a file with this name is still waiting to be imported."""
         ...
 
     async def place(self, name: str, content: bytes) -> None:
-        """Put a file there, whole. Raises LmsBusyError while one waits."""
+        """Deliver a file atomically. Raises LmsBusyError if one with this name is pending."""
         ...
 
     async def stage(self, name: str, content: bytes) -> None:
-        """Put a file there whole, but hidden, for ``reveal``."""
+        """Write a complete file under a hidden name, for ``publish``."""
         ...
 
     async def reveal(self, name: str) -> bool:
-        """Let a staged file appear, whose name no other file ever had; return False where none is staged."""
+        """Make a staged file visible; its name must be unique. Return False if it is not staged."""
         ...
 
     async def report(self, pattern: str) -> bytes | None:
-        """Return the newest report whose name is like ``pattern`` (``*`` stands for anything), or None."""
+        """Return the newest report whose name matches the glob ``pattern``, or None."""
         ...
 
     async def waiting(self, pattern: str) -> frozenset[str]:
-        """Return the names like ``pattern`` of files that still wait to be taken."""
+        """Return the names of the pending files that match ``pattern``."""
         ...
 
 
@@ -66,11 +66,11 @@ class FolderSlot:
         self._reports = reports
 
     async def pending(self, name: str) -> bool:
-        """Look for the file."""
+        """Whether the file exists."""
         return await asyncio.to_thread((self._ready / name).exists)
 
     async def place(self, name: str, content: bytes) -> None:
-        """Write under a hidden name, then give it its own in one step, which fails where one is."""
+        """Write under a hidden name, then link it atomically, failing if the name exists."""
         await asyncio.to_thread(self._place, name, content)
 
     async def stage(self, name: str, content: bytes) -> None:
@@ -82,11 +82,11 @@ class FolderSlot:
         return await asyncio.to_thread(self._reveal, name)
 
     async def report(self, pattern: str) -> bytes | None:
-        """Read the newest."""
+        """Read the newest matching report."""
         return await asyncio.to_thread(self._report, pattern)
 
     async def waiting(self, pattern: str) -> frozenset[str]:
-        """Look for such files."""
+        """List the matching files."""
         return await asyncio.to_thread(self._waiting, pattern)
 
     def _place(self, name: str, content: bytes) -> None:
@@ -142,7 +142,7 @@ class FolderSlot:
 
 
 class RemoteSlot:
-    """Folders of another side, as ``shared.transport`` reaches them."""
+    """Remote folders, reached through ``shared.transport``."""
 
     def __init__(self, remote: Remote, ready: str, reports: str) -> None:
         self._remote = remote
@@ -150,12 +150,12 @@ class RemoteSlot:
         self._reports = reports
 
     async def pending(self, name: str) -> bool:
-        """Ask the other side."""
+        """Whether the file exists on the remote."""
         async with self._session() as session:
             return await session.find(self._ready, name) is not None
 
     async def place(self, name: str, content: bytes) -> None:
-        """Upload under a hidden name, measure, then rename."""
+        """Upload under a hidden name, verify the size, then rename."""
         async with self._session() as session:
             if await session.find(self._ready, name) is not None:
                 raise _busy(name)
@@ -165,7 +165,7 @@ class RemoteSlot:
             await session.rename(self._ready, _part(name), name)
 
     async def stage(self, name: str, content: bytes) -> None:
-        """Upload under a hidden name, and measure."""
+        """Upload under a hidden name and verify the size."""
         async with self._session() as session:
             await self._put(session, name, content)
 
@@ -191,7 +191,7 @@ class RemoteSlot:
             return bytes(content)
 
     async def waiting(self, pattern: str) -> frozenset[str]:
-        """Ask the other side."""
+        """List the matching files on the remote."""
         async with self._session() as session:
             found = await session.entries(self._ready, lambda name: fnmatch(name, pattern))
             return frozenset(entry.name for entry in found)
@@ -222,7 +222,7 @@ class RemoteSlot:
 
 
 def make_slot(connection: Connection, ready: Path, reports: Path) -> FileSlot:
-    """Return where a trust's files go: its connection's folders, or without one those of this machine.
+    """Return a trust's drop folder: remote if it has a connection, otherwise local.
 
     Raises ConfigurationError when a secret file of the connection cannot be used.
     """

@@ -1,6 +1,6 @@
-"""What ESR Bridge's plugin for Totara can be asked (``lms-plugins/totara``).
+"""Client for ESR Bridge's Totara plugin (``lms-plugins/totara``).
 
-It is reached over the site's external GraphQL API (Totara 17 and later), or over REST web services where there is none.
+It uses the site's external GraphQL API (Totara 17 and later), or REST web services if there is none.
 """
 
 import json
@@ -17,7 +17,7 @@ from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.web_services.client import MoodleCall
 
 PROTOCOL: Final = 1
-"""The oldest version of the plugin's questions and answers that this bridge can work with."""
+"""The oldest plugin protocol version that this bridge supports."""
 
 MOST_ROWS: Final = 500
 """Rows in one call."""
@@ -31,7 +31,7 @@ Answer = Mapping[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """A question of the plugin: the name of its input's type, empty where it has none, and what is asked for."""
+    """A plugin operation: its input type's name (empty if none) and the fields to select."""
 
     kind: Literal["query", "mutation"]
     given: str
@@ -83,22 +83,22 @@ class Plugin(Protocol):
     """The plugin of one site."""
 
     async def ask(self, operation: str, given: Mapping[str, Any] | None = None) -> Answer:
-        """Have an operation carried out and return its answer.
+        """Run an operation and return its response.
 
-        Raises LmsBusyError when it is to be asked later, LmsUnavailableError when nothing was done, LostReplyError when
-        that is not known, and LmsMisconfiguredError when the plugin is not there or may not work.
+        Raises LmsBusyError if it should be retried later, LmsUnavailableError if nothing was done, LostReplyError if
+        the outcome is unknown, and LmsMisconfiguredError if the plugin is missing or lacks permission.
         """
         ...
 
     async def close(self) -> None:
-        """Let go of connections."""
+        """Close connections."""
         ...
 
 
 def plugin_of(
     settings: TotaraSiteSettings, secret: Callable[[], str], transport: httpx2.AsyncBaseTransport | None
 ) -> Plugin:
-    """Return the plugin of a site by the way its settings name. ``secret``: the API client's, or the token."""
+    """Create the plugin client that the settings select. ``secret`` reads the API client's secret or the token."""
     if settings.graphql.client_id:
         return PluginByGraphql(TotaraCall(settings, secret, transport))
     timeout = settings.timeout_seconds
@@ -108,17 +108,17 @@ def plugin_of(
 
 
 class PluginByGraphql:
-    """Asks over the external GraphQL API."""
+    """Calls the plugin through the external GraphQL API."""
 
     def __init__(self, call: TotaraCall) -> None:
         self._call = call
 
     async def close(self) -> None:
-        """Let go of connections."""
+        """Close connections."""
         await self._call.close()
 
     async def ask(self, operation: str, given: Mapping[str, Any] | None = None) -> Answer:
-        """Have an operation carried out."""
+        """Run an operation."""
         reply = await self._call.ask(_document(operation, given or {}))
         if reply.data is not None:
             return _whole(operation, reply.data.get(f"{NAME}_{operation}"))
@@ -132,17 +132,17 @@ class PluginByGraphql:
 
 
 class PluginByRest:
-    """Asks over REST web services."""
+    """Calls the plugin through REST web services."""
 
     def __init__(self, call: MoodleCall) -> None:
         self._call = call
 
     async def close(self) -> None:
-        """Let go of connections."""
+        """Close connections."""
         await self._call.close()
 
     async def ask(self, operation: str, given: Mapping[str, Any] | None = None) -> Answer:
-        """Have an operation carried out."""
+        """Run an operation."""
         said = [("operation", operation), ("input", json.dumps(dict(given or {})))]
         reply = await self._call.exchange(f"{NAME}_ask", said)
         if reply.verdict == "done":
@@ -169,7 +169,7 @@ def _document(operation: str, given: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def _whole(operation: str, answer: object) -> Answer:
-    """Return an answer that has everything asked for. Totara leaves out what it does not know, without an error."""
+    """Check that a response has every requested field. Totara silently omits unknown ones."""
     if answer is None:
         raise _missing()
     if not isinstance(answer, dict):

@@ -1,7 +1,7 @@
-"""Driver ``totara-plugin``: certifications and evidence in Totara, by ESR Bridge's own plugin there.
+"""Driver ``totara-plugin``: writes certifications and evidence through ESR Bridge's Totara plugin.
 
-The plugin records them by the product's import and answers for each row, so nobody has to submit a form, and a file
-that failed harms nobody else. What is there already is found and not recorded twice.
+The plugin uses Totara's own import and returns a result per row, so no manual upload is needed and a failed file
+affects no other rows. Existing records are not duplicated.
 """
 
 from collections.abc import Mapping, Sequence
@@ -20,11 +20,11 @@ LACKS: Final[Mapping[str, str]] = {
     "evidence-refused": "The service account's role lacks totara/evidence:manageanyevidenceonothers in the system "
     "context.",
 }
-"""What the plugin may say that it lacks, and what to do."""
+"""Advice for each missing prerequisite that the plugin can report."""
 
 
 class TotaraPlugin:
-    """Implements ``Learning`` and ``Withdraws``. ``zone``: the site's time zone as ``bridge.yaml`` says."""
+    """Implements ``Learning`` and ``SupportsWithdrawal``. ``zone`` is the site's time zone from ``bridge.yaml``."""
 
     def __init__(self, plugin: Plugin, zone: str) -> None:
         self._plugin = plugin
@@ -32,7 +32,7 @@ class TotaraPlugin:
         self._rows_per_call = MOST_ROWS
 
     async def check(self) -> list[Finding]:
-        """Look whether the plugin is there, new enough, and may do its work."""
+        """Check that the plugin is installed, recent enough and has the permissions it needs."""
         try:
             site = await self._plugin.ask("site")
         except LmsMisconfiguredError as error:
@@ -49,7 +49,7 @@ class TotaraPlugin:
         return found
 
     async def close(self) -> None:
-        """Let go of connections."""
+        """Close connections."""
         await self._plugin.close()
 
     async def record_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
@@ -73,16 +73,16 @@ class TotaraPlugin:
         )
 
     async def withdraw_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
-        """Take completions back; an earlier one that still counts stands again."""
+        """Withdraw completions. An earlier one that is still valid becomes current again."""
         return await self._do("withdraw_completions", [_completion(one) for one in certifications])
 
     async def withdraw_evidence(self, evidence: Sequence[Evidence]) -> list[Answer]:
-        """Take evidence back, by its reference."""
+        """Withdraw evidence by its reference."""
         rows = [{"user": one.idnumber, "reference": one.reference} for one in evidence]
         return await self._do("withdraw_evidence", rows)
 
     async def _do(self, operation: str, rows: Sequence[Mapping[str, str]]) -> list[Answer]:
-        """Have rows worked on. What was done of a call whose answer is lost is found to be there the next time."""
+        """Send rows in batches. If a response is lost, the retry finds the rows that were already written."""
         answers: list[Answer] = []
         start = 0
         while batch := list(rows[start : start + self._rows_per_call]):

@@ -1,4 +1,4 @@
-"""Reads the answers of Totara's API. Its error texts can hold all that was sent: they end here, as codes."""
+"""Parses Totara API responses. Error texts can contain the data sent, so only codes leave this module."""
 
 import re
 from collections.abc import Mapping
@@ -10,7 +10,7 @@ from shared.errors import LmsUnavailableError
 UNKNOWN: Final = "outcome-unknown"
 TOKEN: Final = "token"  # noqa: S105 - a code
 UNTOLD: Final = "untold"
-"""The site's error level keeps to itself what went wrong."""
+"""The site's error level hides the cause."""
 
 NOT_FOUND: Final = "not-found"
 TOO_COMPLEX: Final = "too-complex"
@@ -54,12 +54,12 @@ _TEXTS: Final = tuple(
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """What became of one document: what it asked for, or the code of why not."""
+    """The result of one document: its data, or an error code."""
 
     data: Mapping[str, Any] | None
     code: str = ""
     traced: bool = False
-    """Whether the site tells of its inside with errors (error level "developer")."""
+    """Whether errors include stack traces (error level "developer")."""
 
     @property
     def undecided(self) -> bool:
@@ -71,8 +71,10 @@ LOST: Final = Reply(None, UNKNOWN)
 
 
 def read_reply(body: object) -> Reply:
-    """Return what an answer to one document says. Errors come with status 200; without data they leave it open what
-    was done. Raises LmsUnavailableError when the body is no such answer.
+    """Parse the response to one document.
+
+    Errors come with status 200; without data, the outcome is unknown. Raises LmsUnavailableError if the body is not
+    such a response.
     """
     if not isinstance(body, dict):
         raise LmsUnavailableError("what answered is not Totara's API")
@@ -101,9 +103,9 @@ def _code(error: Mapping[str, Any]) -> str:
 
 
 def lacks(data: object, wanted: Mapping[str, Any]) -> bool:
-    """Whether something that was asked for is not there. Totara leaves out what it does not know, without an error.
+    """Whether a requested field is missing. Totara silently omits unknown fields.
 
-    ``wanted`` has the names of fields, and for each what is asked of it in turn. None and an empty list hold all.
+    ``selection`` maps field names to their nested selections. None and an empty list count as complete.
     """
     if data is None:
         return False

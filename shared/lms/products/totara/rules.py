@@ -1,7 +1,7 @@
-"""What Totara can hold: checked before anything is sent, because what it does with other values is not good.
+"""Validates values before they are sent, because Totara handles invalid ones badly.
 
-The API repeats a refused value in its error; HR Import creates accounts under names nobody gave them, drops letters it
-cannot read, or refuses everyone else's rows too. The codes are the same for both channels.
+The API echoes a rejected value in its error. HR Import creates accounts under unintended names, drops characters it
+cannot read, or rejects everyone else's rows too. The codes are the same for both channels.
 """
 
 import re
@@ -26,7 +26,7 @@ TEXT_LIMIT: Final = 255
 
 
 def tidy_account(account: Account) -> Account:
-    """Return an account with its texts as Totara keeps them: without outer blanks, letters composed (NFC)."""
+    """Normalise an account's text as Totara stores it: stripped and in NFC."""
     return replace(
         account,
         first_name=_tidy(account.first_name),
@@ -48,7 +48,7 @@ def tidy_item(item: HierarchyItem) -> HierarchyItem:
 
 
 def account_fault(account: Account) -> str:
-    """Return the code of what Totara could not hold of an account, or nothing."""
+    """Return the code of an account's first validation error, or an empty string."""
     for value, limit, needed, missing, unclean in (
         (account.idnumber, 255, True, "idnumber-invalid", "idnumber-invalid"),
         (account.username, 100, True, "username-invalid", "username-invalid"),
@@ -72,7 +72,7 @@ def account_fault(account: Account) -> str:
 
 
 def field_fault(field: ProfileField) -> str:
-    """Return the code of what Totara could not hold of a profile field, or nothing. Empty values erase."""
+    """Return the code of a profile field's validation error, or an empty string. Empty values erase."""
     if fault := text_fault(field.value, TEXT_LIMIT, needed=False):
         return TOO_LONG if fault == "too-long" else "value-invalid"
     if field.value and field.kind == "checkbox" and field.value not in ("0", "1"):
@@ -83,7 +83,7 @@ def field_fault(field: ProfileField) -> str:
 
 
 def job_fault(job: JobAssignment) -> str:
-    """Return the code of what Totara could not hold of a job assignment, or nothing."""
+    """Return the code of a job assignment's first validation error, or an empty string."""
     parts = (
         (job.idnumber, 100, "job-missing"),
         (job.account, 255, "account-missing"),
@@ -103,7 +103,7 @@ def job_fault(job: JobAssignment) -> str:
 
 
 def item_fault(item: HierarchyItem) -> str:
-    """Return the code of what Totara could not hold of an organisation or a position, or nothing."""
+    """Return the code of an organisation's or position's first validation error, or an empty string."""
     parts = ((item.idnumber, 100, "item-missing"), (item.full_name, TEXT_LIMIT, "name-blank"), (item.parent, 100, ""))
     return _first_fault(parts) or ("own-parent" if item.parent == item.idnumber else "")
 
@@ -118,7 +118,7 @@ def text_fault(value: str, limit: int, *, needed: bool) -> str:
 
 
 def _first_fault(parts: tuple[tuple[str, int, str], ...]) -> str:
-    """Return the first fault of values with their limits, and the code where one is missing that is needed."""
+    """Return the first error among (value, limit, code if missing) tuples. An empty code means optional."""
     for value, limit, missing in parts:
         if fault := text_fault(value, limit, needed=bool(missing)):
             return {"missing": missing or "value-invalid", "characters": "value-invalid"}.get(fault, TOO_LONG)

@@ -22,8 +22,11 @@ class HrImportSettings(Section):
     """Totara's HR Import by CSV files."""
 
     connection: Connection = Connection()
-    """Delivers to the site's folder ``.../csv/ready``, and collects its log report. Nothing said: the trust's local
-    folders ``hr-import/ready`` and ``hr-import/reports``, for somebody else to carry."""
+    """Delivers to the site's folder ``.../csv/ready`` and collects its log report.
+
+    If unset, the trust's local folders ``hr-import/ready`` and ``hr-import/reports`` are used, and you transfer the
+    files.
+    """
     totara_version: Literal[12, 13, 17] = 17
     """Version 13 renamed the column of a manager's job assignment."""
     date_format: Literal["d/m/Y", "Y-m-d", "m/d/Y"] = "d/m/Y"
@@ -35,21 +38,23 @@ class HrImportSettings(Section):
     columns: tuple[str, ...] = ()
     """Further columns that the site's source has enabled; they are sent empty, as a missing one refuses the file."""
     organisation_framework: str = ""
-    """Idnumber of the framework organisations stand in; empty: no ``org.csv`` is sent."""
+    """Idnumber of the organisation framework. If empty, no ``org.csv`` is sent."""
     position_framework: str = ""
-    """Idnumber of the framework positions stand in; empty: no ``pos.csv`` is sent."""
+    """Idnumber of the position framework. If empty, no ``pos.csv`` is sent."""
     log: str = ""
-    """Name of the HR Import log report (CSV), ``*`` allowed; empty: none comes."""
+    """Name of the HR Import log report (CSV), ``*`` allowed. If empty, no report is expected."""
 
 
 class CompletionUploadSettings(Section):
     """Totara's upload of completion records, by CSV files that somebody submits."""
 
     connection: Connection = Connection()
-    """Delivers to the folder files are uploaded from. Nothing said: the trust's local folder
-    ``completion-upload/ready``."""
+    """Delivers to the folder that files are uploaded from.
+
+    If unset, the trust's local folder ``completion-upload/ready`` is used.
+    """
     rows: int = Field(default=500, ge=1, le=10_000)
-    """Rows of one file. What goes wrong in the product's task, goes wrong for a file."""
+    """Rows per file. A failure in Totara's import task affects a whole file."""
     date_format: Literal["Y-m-d", "Y/m/d", "d/m/Y", "d-m-Y", "d.m.Y", "m/d/Y"] = "Y-m-d"
     """As chosen on the form."""
     delimiter: Literal[",", ";", "|", ":", "\t"] = ","
@@ -60,7 +65,7 @@ class PluginSettings(Section):
     """ESR Bridge's plugin in Totara."""
 
     every_minutes: int = Field(default=60, ge=1)
-    """How often it is asked what changed in people's certifications."""
+    """How often to poll the plugin for changes to people's certifications."""
 
 
 class TotaraSiteSettings(SiteSettings):

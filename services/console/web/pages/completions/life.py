@@ -1,4 +1,4 @@
-"""What operators decided about a completion, and what can be decided about it now."""
+"""Past operator decisions about a completion, and the decisions available now."""
 
 from typing import Final
 
@@ -22,9 +22,9 @@ _TAKEN_BACK: Final = {"withdraw": "restore", "settle": "reopen"}
 
 
 async def decided_about(visit: Visit, one: Json) -> list[Json] | None:
-    """Return what operators decided about a completion, newest first; None when nobody can tell.
+    """Return the operator decisions about a completion, newest first; None if unavailable.
 
-    A decision is kept under the reference or, where it was named by its key, under the person.
+    A decision is stored under the reference or, if the completion was identified by key, under the person.
     """
     references = list(dict.fromkeys(item["sent"]["reference"] for item in one["items"]))[-MOST_REFERENCES:]
     found: list[Json] = []
@@ -38,9 +38,9 @@ async def decided_about(visit: Visit, one: Json) -> list[Json] | None:
 
 
 def offers(one: Json, decisions: list[Json] | None) -> list[tuple[str, str]]:
-    """Return what can be decided about a completion as it stands, and in which words.
+    """Return the decisions available for a completion, with their labels.
 
-    Where nobody knows what was decided before, both ways are offered: the service refuses what is not so.
+    If earlier decisions are unknown, each action and its reverse are offered; the service rejects an invalid one.
     """
     state = one["now"]["state"]
     newest = {pair: _newest(decisions, pair) for pair in _TAKEN_BACK.items()}

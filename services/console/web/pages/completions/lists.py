@@ -1,4 +1,4 @@
-"""Lists of completions: items, refusals by code, odd answers, cases, and the files that were sent."""
+"""Completion lists: items, rejections by code, unmatched confirmations, cases and sent files."""
 
 from typing import Any, Final
 
@@ -59,13 +59,13 @@ async def show_items(
 
 
 async def refused(visit: Visit) -> Response:
-    """Show refusals by ESR's code, with plain words, what to do, and what follows by itself."""
+    """Show rejections by ESR code, with the meaning, the advice and any automatic follow-up."""
     found = await fetch_json(visit, confirmations.LIST_REFUSALS.at(visit.vpd))
     return visit.page("completions/refused.html", trust=visit.trust, refused=found)
 
 
 async def unmatched(visit: Visit) -> Response:
-    """Show answers of ESR that fit nothing that was sent, or contradict others."""
+    """Show ESR confirmations that match nothing sent, or that contradict others."""
     after = visit.asked("after")
     found = await _paged(visit, confirmations.LIST_ANOMALIES, after=after, limit=PAGE)
     return visit.page(
@@ -79,7 +79,7 @@ async def cases(visit: Visit) -> Response:
 
 
 async def more_cases(visit: Visit) -> Response:
-    """Show the next of them; where the last page ended is a person, so it comes by a form."""
+    """Show the next page of cases. The cursor contains a person ID, so it is posted."""
     return await _cases(visit, told(visit, "person_id"), told(visit, "key"))
 
 
@@ -104,7 +104,7 @@ async def files(visit: Visit) -> Response:
 
 
 async def file(visit: Visit) -> Response:
-    """Show one completion file: its sum, what ESR answered, and what is open."""
+    """Show one completion file: its totals, ESR's confirmations and the open items."""
     done = DONE if visit.asked("done") == "resend" else ""
     return await show_file(visit, str(visit.request.path_params["name"]), done=done)
 

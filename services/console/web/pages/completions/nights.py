@@ -1,4 +1,4 @@
-"""Completions: whether the nights add up, what needs somebody, one completion's life, and what is decided of it."""
+"""Completion pages: nightly totals, issues, one completion's history and operator decisions."""
 
 import asyncio
 from datetime import timedelta
@@ -28,7 +28,7 @@ from shared.network.service_client import RefusedError
 NIGHTS: Final = timedelta(days=30)
 LIVES: Final = 50
 MOST_PEOPLE: Final = 5
-"""People with one staff number: more than one is rare."""
+"""The limit on people per staff number; more than one is rare."""
 COUNTED: Final = 1000
 
 Problem = tuple[str, str]
@@ -45,7 +45,7 @@ DONE: Final = {
 
 
 async def overview(visit: Visit) -> Response:
-    """Show the nights, what needs somebody, and the ways to find a completion."""
+    """Show the nightly totals, the issues that need attention and the search forms."""
     return await _overview(visit, done=DONE.get(visit.asked("done"), ""))
 
 
@@ -78,7 +78,7 @@ async def _overview(visit: Visit, status: int = 200, **said: Any) -> Response:  
 
 
 async def find_person(visit: Visit) -> Response:
-    """Show everything of a person. The staff number comes by a form, so that it stands in no address and no log."""
+    """Show a person's completions. The staff number is posted, so that it appears in no URL or log."""
     number = told(visit, "staff", 60)
     if not number:
         return await _overview(visit, 422, problem=("staff", "Enter a staff number"))
@@ -102,7 +102,7 @@ async def _person(visit: Visit, number: str, status: int = 200, **said: Any) -> 
 
 
 async def life(visit: Visit) -> Response:
-    """Show one completion's whole life, found by any of its references."""
+    """Show one completion's history, found by any of its references."""
     return await _life(visit, done=DONE.get(visit.asked("done"), ""))
 
 
@@ -155,7 +155,7 @@ async def _find_fault_columns(visit: Visit, completions: list[Json]) -> dict[tup
 
 
 async def decide(visit: Visit) -> Response:
-    """Send again, withdraw, give up, or take that back: of one completion, of a file, or of a code."""
+    """Resend, withdraw or abandon, or undo that, for one completion, a file or a rejection code."""
     decision, why = told(visit, "decision"), why_of(visit)
     named = {name: told(visit, name) for name in ("reference", "file", "code", "person_id", "key")}
     named = {name: value for name, value in named.items() if value}
@@ -185,7 +185,7 @@ def _back(visit: Visit, named: dict[str, str], decision: str) -> str:
 
 
 async def _again(visit: Visit, named: dict[str, str], status: int, problem: Problem) -> Response:
-    """Show the page that the form stood on, with what is wrong."""
+    """Show the form's page again with the error."""
     if "reference" in named:
         return await _life(visit, status, problem=problem)
     if "file" in named:
@@ -196,7 +196,7 @@ async def _again(visit: Visit, named: dict[str, str], status: int, problem: Prob
 
 
 async def write(visit: Visit) -> Response:
-    """Write a completion file now, or what the cut-off of a day missed."""
+    """Write a completion file now, or one for completions that missed a day's cut-off."""
     why, typed = why_of(visit), told(visit, "day", 40)
     day = typed_day(typed)
     if typed and day is None:

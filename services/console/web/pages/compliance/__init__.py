@@ -1,1 +1,1 @@
-"""Pages about compliance: figures for a board, and the people behind them."""
+"""Compliance pages: statistics for a board, and the people behind them."""

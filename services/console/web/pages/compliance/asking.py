@@ -1,4 +1,4 @@
-"""What pages about compliance are asked for, and how they ask the service that knows."""
+"""Parses the compliance pages' filters and queries the competency service."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ from shared.contracts.operation import AnyOperation
 from shared.cstf import SUBJECTS
 
 BY: Final = {"subject": "Subject", "organisation": "Organisation", "staff-group": "Staff group"}
-"""What figures are for."""
+"""The dimensions that statistics can be grouped by."""
 
 STATUSES: Final = {
     "compliant": "Valid for more than 90 days",
@@ -31,24 +31,24 @@ CHOICES: Final = {
     "expired": STATUSES["expired"],
     "never": STATUSES["never"],
 }
-"""Of whom the list of people tells."""
+"""The status filters for the list of people."""
 
 NARROWING: Final = {"subject": "subject", "organisation": "organisation", "staff-group": "staff_group"}
-"""By what a figure is narrowed down, as the service calls it."""
+"""The service's filter parameter for each dimension."""
 
 NOBODYS: Final = "-"
-"""In an address: people without an organisation or staff group. Empty stands for everybody there."""
+"""The URL value for people with no organisation or staff group. An empty value means everyone."""
 
 _SUBJECTS: Final = {key: title.capitalize() for title, key in SUBJECTS.items()}
 
 PAGE: Final = 50
 MOST: Final = 5_000
-"""Rows that are listed on pages; a download holds all."""
+"""The limit on rows listed on pages; a download contains all rows."""
 
 
 @dataclass(frozen=True, slots=True)
 class Asked:
-    """What an address or a form asks for."""
+    """The filters from a URL or form."""
 
     day: str = ""
     by: str = "subject"
@@ -60,17 +60,17 @@ class Asked:
 
     @property
     def params(self) -> dict[str, str]:
-        """What the service is asked with."""
+        """The query parameters for the service."""
         return {name: "" if value == NOBODYS else value for name, value in self.kept.items() if value}
 
     @property
     def kept(self) -> dict[str, str]:
-        """What goes from page to page."""
+        """The filters carried from page to page."""
         return {"day": self.day, **{name: getattr(self, name) for name in NARROWING.values()}}
 
 
 def asked_of(said: Any) -> tuple[Asked, tuple[str, str] | None]:  # noqa: ANN401 - a function from name to text
-    """Return what is asked for, and which field is wrong. ``said`` tells what stands under a name."""
+    """Parse the filters; return them with any validation error. ``get_value`` looks up a field by name."""
     written = said("day")
     day = typed_day(written)
     problem = ("day", SAY_DAY) if written and day is None else None
@@ -87,7 +87,7 @@ def asked_of(said: Any) -> tuple[Asked, tuple[str, str] | None]:  # noqa: ANN401
 
 
 def narrowed(asked: Asked, names: Mapping[str, str]) -> list[tuple[str, str]]:
-    """Return what figures are narrowed down to, in words. ``names``: what an organisation is called."""
+    """Describe the active filters. ``names`` supplies the organisation's display name."""
     words = {"subject": "Subject", "organisation": "Organisation", "staff_group": "Staff group"}
     chosen = {name: getattr(asked, name) for name in words}
     return [
@@ -98,7 +98,7 @@ def narrowed(asked: Asked, names: Mapping[str, str]) -> list[tuple[str, str]]:
 
 
 async def ask(visit: Visit, operation: AnyOperation, **params: object) -> dict[str, Any]:
-    """Return what the service says. Raises PageError."""
+    """Return the service's response. Raises PageError."""
     said = await fetch_optional_json(visit, operation.at(visit.vpd), **params)
     if said is None:
         raise PageError(503, "The service that knows who has learnt what does not answer. Try again in a moment.")

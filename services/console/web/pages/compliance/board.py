@@ -1,4 +1,4 @@
-"""Who holds what is required of them, for a board: against a target, over months, the worst first."""
+"""The board report: compliance against a target and by month, lowest first."""
 
 import asyncio
 from collections.abc import Mapping
@@ -27,18 +27,18 @@ from shared.json_types import Json
 from shared.spreadsheets import Sheet
 
 SHOWN: Final = 15
-"""Bars that are there at once, and on a printed page; the others unfold."""
+"""The number of bars shown initially and in print; the rest are collapsed."""
 
 COLUMNS: Final = {
     "percent": "Valid, %", "required": "Required", "valid": "Valid", "due_30": "Expires within 30 days",
     "due_60": "Expires in 31 to 60 days", "due_90": "Expires in 61 to 90 days", "expired": "Expired",
     "never": "Never achieved", "people": "People", "lacking_people": "People who lack training",
 }  # fmt: skip
-"""Figures as tables and files call them."""
+"""Column headings for tables and downloads."""
 
 
 async def show(visit: Visit) -> Response:
-    """Show how far people hold what is required, for each subject, organisation or staff group."""
+    """Show compliance by subject, organisation or staff group."""
     asked, problem = asked_of(visit.asked)
     figures, months, names = await asyncio.gather(
         ask(visit, compliance.GET_STATISTICS, by=asked.by, **asked.params), _trend(visit, asked), _names(visit, asked)
@@ -68,7 +68,7 @@ async def show(visit: Visit) -> Response:
 
 
 async def download(visit: Visit) -> Response:
-    """Send the figures as a workbook or as CSV; nobody is named in them."""
+    """Download the statistics as a workbook or CSV. They contain no names."""
     asked, problem = asked_of(visit.asked)
     if problem:
         return await show(visit)
@@ -82,7 +82,7 @@ async def download(visit: Visit) -> Response:
 
 
 def _bar(row: Mapping[str, Any], asked: Asked) -> Json:
-    """Return a row with the shares that its bar shows, and where it leads."""
+    """Return a row with its bar's percentages and its drill-down filters."""
     required = row["required"]
     due = row["due_30"] + row["due_60"] + row["due_90"]
     lacking = row["expired"] + row["never"]
@@ -92,14 +92,14 @@ def _bar(row: Mapping[str, Any], asked: Asked) -> Json:
 
 
 async def _trend(visit: Visit, asked: Asked) -> list[Json]:
-    """Return the months; the figures are shown without them where they cannot be told."""
+    """Return the monthly trend, or an empty list if unavailable so that the page still renders."""
     filters: dict[str, Any] = asked.params
     said = await fetch_optional_json(visit, compliance.GET_TREND.at(visit.vpd), **filters)
     return list(said["months"]) if said else []
 
 
 async def _names(visit: Visit, asked: Asked) -> dict[str, str]:
-    """Return what the organisation is called that figures are narrowed down to."""
+    """Return the name of the organisation that the statistics are filtered by."""
     if not asked.params.get("organisation"):
         return {}
     found = await ask(visit, compliance.GET_STATISTICS, by="organisation", **asked.params)

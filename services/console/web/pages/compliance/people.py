@@ -1,4 +1,4 @@
-"""The people behind the figures: without who they are, and by name for who may see names and says why."""
+"""Lists the people behind the statistics: anonymously, or by name for authorised users who give a reason."""
 
 from datetime import date
 from typing import Any, Final
@@ -26,17 +26,17 @@ COLUMNS: Final = {
     "staff_group": "Staff group", "position": "Position", "requirement": "Training", "status": "Status",
     "expires_on": "Expires on",
 }  # fmt: skip
-"""Of a downloaded list."""
+"""Column headings of the download."""
 
 
 async def listing(visit: Visit) -> Response:
-    """List who stands behind a figure, without who they are."""
+    """List the people behind a statistic, without identifying them."""
     asked, problem = asked_of(visit.asked)
     return await _page(visit, asked, problem)
 
 
 async def names(visit: Visit) -> Response:
-    """Show or send the same list with names, after writing down who asked for them, and why."""
+    """Show or download the list with names, after auditing who requested it and why."""
     asked, problem = asked_of(lambda name: visit.form.get(name, "").strip()[:300])
     why = visit.form.get("why", "").strip()[:1000]
     if not why:

@@ -1,4 +1,4 @@
-"""The course of compliance as a line: where its points, its scale and its target lie. No I/O here."""
+"""Computes the compliance trend chart: its points, scale and target line. No I/O."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -12,14 +12,14 @@ RIGHT: Final = 16
 TOP: Final = 16
 BOTTOM: Final = 48
 STEP: Final = 10
-"""Percent between two lines of the scale."""
+"""Percentage points between grid lines."""
 
 Point = tuple[float, float]
 
 
 @dataclass(frozen=True, slots=True)
 class Mark:
-    """A word at a place: a month below the plot, or a percentage beside it."""
+    """An axis label and its position: a month below the chart, or a percentage beside it."""
 
     at: float
     words: str
@@ -27,23 +27,23 @@ class Mark:
 
 @dataclass(frozen=True, slots=True)
 class Plot:
-    """Everything that is drawn, in the units of the picture."""
+    """The chart's geometry, in SVG units."""
 
     past: str
     """Points of the line up to today."""
     ahead: str
-    """Points of what is foretold, from today on; empty where nothing is."""
+    """Points of the forecast from today; empty if there is none."""
     today: Point
     target: float
     """Height of the target's line."""
     months: Sequence[Mark]
     scale: Sequence[Mark]
     words: str
-    """The same in a sentence, for who does not see it."""
+    """The text alternative for screen readers."""
 
 
 def plot(months: Sequence[Mapping[str, Any]], target: float) -> Plot | None:
-    """Return the plot of what the service tells by month; None where there are fewer than two months."""
+    """Return the chart for the monthly trend, or None if there are fewer than 2 past months."""
     past = [one for one in months if not one["ahead"]]
     if len(past) < 2:
         return None
@@ -72,7 +72,7 @@ def plot(months: Sequence[Mapping[str, Any]], target: float) -> Plot | None:
 
 
 def change(months: Sequence[Mapping[str, Any]]) -> float:
-    """Return by how many points the share has changed in the last three months; 0 where nobody knows."""
+    """Return the change in percentage points over the last 3 months; 0 if unknown."""
     past = [float(one["percent"]) for one in months if not one["ahead"]]
     return round(past[-1] - past[-4], 1) if len(past) > 3 else 0.0
 

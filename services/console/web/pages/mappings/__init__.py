@@ -1,1 +1,1 @@
-"""Pages about mappings: what is in force, and the draft."""
+"""Pages for the active mappings and the draft."""

@@ -1,4 +1,4 @@
-"""The draft of the mappings, edited: begun, line by line, or as a whole file."""
+"""Pages for editing the draft mappings, line by line or as a whole file."""
 
 from typing import Final
 
@@ -27,7 +27,7 @@ NEW: Final = "new"
 
 
 async def current(visit: Visit) -> tuple[Json, int]:
-    """Return the draft's content and number; where there is none, what is in force and 0."""
+    """Return the draft's content and version, or the active mappings and 0 if there is no draft."""
     shown = await fetch_json(visit, mappings.GET_MAPPINGS.at(visit.vpd))
     if shown["draft"]:
         return shown["draft"]["content"], int(shown["draft"]["version"])
@@ -35,7 +35,7 @@ async def current(visit: Visit) -> tuple[Json, int]:
 
 
 async def line(visit: Visit) -> Response:
-    """Show one mapping of the draft as a form; a new one may begin with what is not mapped yet."""
+    """Show one draft mapping as a form. A new one can be prefilled from an unmapped item."""
     content, _ = await current(visit)
     number, row = _row(visit, content)
     blank = dict.fromkeys(FIELDS, "") | {"direction": "both", "expiry": "lms"}
@@ -64,7 +64,7 @@ async def save(visit: Visit) -> Response:
 
 
 async def remove(visit: Visit) -> Response:
-    """Take one mapping out of the draft."""
+    """Remove one mapping from the draft."""
     content, _ = await current(visit)
     number, row = _row(visit, content)
     if row is None:
@@ -83,13 +83,13 @@ async def remove(visit: Visit) -> Response:
 
 
 async def written(visit: Visit) -> Response:
-    """Show the whole draft as YAML, to be changed here or put in as a file."""
+    """Show the whole draft as YAML, to edit or replace by upload."""
     content, number = await current(visit)
     return _yaml(visit, as_yaml(from_json(content)), number, seal(content))
 
 
 async def write(visit: Visit) -> Response:
-    """Make a whole file, or what was written on the page, the draft."""
+    """Save an uploaded file, or the text entered on the page, as the draft."""
     text = visit.form.get("file", "")[:LONGEST]
     text = text if text.strip() else visit.form.get("content", "").replace("\r\n", "\n")
     content, number = await current(visit)
@@ -111,12 +111,12 @@ async def write(visit: Visit) -> Response:
 
 
 async def keep(visit: Visit, content: Json, why: str) -> None:
-    """Make this the draft's content. Raises RefusedError."""
+    """Save this content as the draft. Raises RefusedError."""
     await act(visit, mappings.SAVE_DRAFT.at(visit.vpd), who=visit.caller.who, why=why, content=content)
 
 
 def _row(visit: Visit, content: Json) -> tuple[int, Row | None]:
-    """Return the number of the mapping that the address names, and the mapping; 0 and None for a new one."""
+    """Return the number and mapping identified by the URL; 0 and None for a new one."""
     name = str(visit.request.path_params["line"])
     rows = from_json(content).mappings
     number = number_of(name)
@@ -126,7 +126,7 @@ def _row(visit: Visit, content: Json) -> tuple[int, Row | None]:
 
 
 def _as_before(said: dict[str, str], before: Row | None, called: Names) -> dict[str, str]:
-    """Return a form's fields with the competence as the mapping named it: by id, by name, or by both."""
+    """Return the form's fields, identifying the competence as before: by id, by name or by both."""
     if before is None or said["competence"]:
         return said
     if said["competence_id"] and said["competence_id"] == before.competence_id:
@@ -149,7 +149,7 @@ async def _form(
     *,
     fits: bool = False,
 ) -> Response:
-    """``fits``: the certification that fits is chosen where none is."""
+    """Render the mapping form. With ``preselect``, the suggested certification fills an empty choice."""
     called = await names(visit)
     key = said["competence_id"] or called.competence_id(said["competence"])
     chosen = said["certification"] or (called.fits.get(key, "") if fits else "")

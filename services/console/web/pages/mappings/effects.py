@@ -1,4 +1,4 @@
-"""What new mappings change for people, in one sentence. No I/O here."""
+"""Summarises in one sentence how new mappings affect people. No I/O."""
 
 from collections.abc import Mapping
 
@@ -8,7 +8,7 @@ Counts = Mapping[str, Mapping[str, int]]
 
 
 def sentence(people: Counts) -> str:
-    """Say how many people gain and lose what. ``people``: by direction, each counted once."""
+    """Describe how many people gain or lose what. ``people`` holds distinct counts by direction."""
     lms, esr, evidence = people["to-lms"], people["to-esr"], people["evidence"]
     parts = []
     if lms["gain"]:

@@ -1,4 +1,4 @@
-"""One mapping as a form: what stands in it, what is wrong with it, and the content it makes."""
+"""Converts a mapping to and from form fields, and validates them."""
 
 import hashlib
 import re
@@ -28,7 +28,7 @@ _BY_FORM: Final = re.compile(PERIOD)
 
 
 def rows_of(content: Json) -> list[Json]:
-    """Return the mappings of a content with everything that a table shows, numbered from 1."""
+    """Return the mappings as table rows, numbered from 1."""
     return [
         {"number": number, **form_of(row), "rules": row.accept is not None}
         for number, row in enumerate(from_json(content).mappings, 1)
@@ -50,9 +50,9 @@ def form_of(row: Row) -> dict[str, str]:
 
 
 def read_form(said: dict[str, str], before: Row | None) -> tuple[Row | None, Problem | None]:
-    """Return the mapping that a form says, or the first thing that is wrong and where.
+    """Return the mapping in a form, or the first validation error and its field.
 
-    ``before``: what stood there; its own rules of acceptance, which the form does not show, stay.
+    ``before`` is the previous mapping; its acceptance rules, which the form does not show, are preserved.
     """
     problem = _wrong(said)
     if problem:
@@ -92,7 +92,7 @@ def _wrong_period(said: dict[str, str]) -> Problem | None:
 
 
 def with_row(content: Json, number: int, row: Row | None) -> Json:
-    """Return a content with mapping ``number`` changed, taken out (None), or added (0)."""
+    """Return the content with mapping ``number`` replaced, removed (``row`` is None) or added (0)."""
     said = from_json(content)
     rows = list(said.mappings)
     if number == 0 and row is not None:
@@ -103,10 +103,10 @@ def with_row(content: Json, number: int, row: Row | None) -> Json:
 
 
 def rest_of(content: Json) -> MappingSet:
-    """Return everything a content says besides the mappings."""
+    """Return everything in the content except the mappings."""
     return from_json({name: value for name, value in content.items() if name != "mappings"})
 
 
 def seal(content: Json) -> str:
-    """Return by what a content is known again: a form says which one it was made from."""
+    """Return a hash of the content, which forms carry to detect concurrent changes."""
     return hashlib.sha256(msgspec.json.encode(content, order="sorted")).hexdigest()[:24]

@@ -1,4 +1,4 @@
-"""What competences and certifications are called, so that nobody has to know their ids."""
+"""Display names of competences and certifications, so that users do not need their ids."""
 
 import asyncio
 from collections.abc import Iterable, Mapping
@@ -13,20 +13,20 @@ from shared.contracts import mappings
 from shared.json_types import Json
 
 Choice = tuple[str, str]
-"""A value, and the words for it."""
+"""A value and its label."""
 
 
 @dataclass(frozen=True, slots=True)
 class Names:
-    """ESR's competences by id, and the LMS's certifications by ID number, as far as they can be told just now."""
+    """ESR competences by id and LMS certifications by ID number, as far as they are available."""
 
     competences: Mapping[str, str] = field(default_factory=dict)
     certifications: Mapping[str, Json] = field(default_factory=dict)
     fits: Mapping[str, str] = field(default_factory=dict)
-    """By the id of a competence that is not mapped: the certification that fits it."""
+    """The suggested certification for each unmapped competence id."""
 
     def competence(self, competence_id: str, name: str = "") -> str:
-        """Return ESR's name of a competence, or what the mapping itself says."""
+        """Return ESR's name for a competence, falling back to the mapping's name or id."""
         return self.competences.get(competence_id) or name or competence_id
 
     def competence_id(self, name: str) -> str:
@@ -54,20 +54,20 @@ def choices(certifications: Iterable[Json]) -> list[Choice]:
 
 
 def words_for(certification: Mapping[str, Any]) -> str:
-    """Write ``Fire safety (FIRE-2Y), 2 years``."""
+    """Format a certification as ``Fire safety (FIRE-2Y), 2 years``."""
     name, idnumber = certification["name"], certification["idnumber"]
     called = f"{name} ({idnumber})" if name and name != idnumber else str(idnumber)
     return f"{called}, {period(certification['period'])}" if certification["period"] else called
 
 
 def period(said: str) -> str:
-    """Write Totara's ``3 year`` as ``3 years``."""
+    """Format Totara's ``3 year`` as ``3 years``."""
     number, _, unit = said.partition(" ")
     return f"{said}s" if number != "1" and unit and not unit.endswith("s") else said
 
 
 async def names(visit: Visit) -> Names:
-    """Ask what everything is called; a page does without where it is not told."""
+    """Fetch the display names. Any that are unavailable are omitted."""
     defined, proposal = await asyncio.gather(
         fetch_optional_json(visit, mappings.LIST_DEFINITIONS.at(visit.vpd)),
         fetch_optional_json(visit, mappings.GET_PROPOSAL.at(visit.vpd)),

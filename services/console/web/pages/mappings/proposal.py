@@ -1,4 +1,4 @@
-"""The whole set for a trust at once: what is not mapped, each with the certification that fits, to be ticked."""
+"""The page that proposes a certification for each unmapped competence, to accept in bulk."""
 
 from collections.abc import Mapping
 from typing import Final
@@ -25,12 +25,12 @@ REASON: Final = "Chosen from the proposal by subject, level and period"
 
 
 async def show(visit: Visit) -> Response:
-    """Show what is not mapped; what fits for certain is ticked."""
+    """Show the unmapped competences, with certain matches ticked."""
     return await _page(visit)
 
 
 async def take(visit: Visit) -> Response:
-    """Put what is ticked into the draft, and go on to whom it would change."""
+    """Add the ticked mappings to the draft and redirect to the preview."""
     proposal = await fetch_json(visit, mappings.GET_PROPOSAL.at(visit.vpd))
     content, _ = await current(visit)
     rows = _rows(proposal, visit.form)
@@ -72,9 +72,9 @@ async def _page(visit: Visit, status: int = 200, problem: Problem | None = None)
 
 
 def _rows(proposal: Json, form: Mapping[str, str]) -> list[Json]:
-    """Return the competences with what is chosen for each, those first that need somebody to choose.
+    """Return the competences with their selections, listing first those that need a choice.
 
-    Without JavaScript nothing ticks a row whose certification was changed: the change counts as a tick.
+    Without JavaScript, changing a row's certification does not tick it, so a change counts as a tick.
     """
     words = dict(choices(proposal["certifications"]))
     rows: list[Json] = []

@@ -1,4 +1,4 @@
-"""Mappings as rows of a spreadsheet, and such rows as mappings again. No I/O here."""
+"""Converts mappings to and from spreadsheet rows. No I/O."""
 
 import io
 from collections.abc import Iterator, Mapping, Sequence
@@ -34,7 +34,7 @@ _DAYS: Final = ("from", "until")
 
 
 class SheetError(ValueError):
-    """A spreadsheet that cannot be taken as mappings; the sentence names rows and columns."""
+    """The spreadsheet is not valid as mappings. The message names the rows and columns."""
 
 
 def rows_of(said: MappingSet, names: Names, proposed: Sequence[Mapping[str, Any]] = ()) -> list[list[str]]:
@@ -62,15 +62,16 @@ def rows_of(said: MappingSet, names: Names, proposed: Sequence[Mapping[str, Any]
 
 
 def certification_cell(idnumber: str, names: Names) -> str:
-    """Write a certification as one chooses it: with its name, ID number and period."""
+    """Format a certification as in the drop-down list: name, ID number and period."""
     known = names.certifications.get(idnumber)
     return words_for(known) if known else idnumber
 
 
 def read(content: bytes, held: MappingSet, names: Names) -> MappingSet:
-    """Return what was held with the mappings that a spreadsheet says; rows without a certification say nothing.
+    """Return the existing set with its mappings replaced by the spreadsheet's. Raises SheetError.
 
-    What no column tells stays as it was: a mapping's own rules, and whatever is not a mapping. Raises SheetError.
+    Rows without a certification are skipped. Anything without a column is preserved: a mapping's own rules, and
+    settings that are not mappings.
     """
     return read_with_warnings(content, held, names)[0]
 
@@ -139,7 +140,7 @@ def _row(said: dict[str, str], number: int, faults: list[str]) -> Row | None:
 
 
 def _as_before(row: Row, held: MappingSet) -> Row:
-    """Return a row with what its columns do not tell: by which of id and name it is known, and its own rules."""
+    """Restore what the columns omit: whether the row is identified by id or name, and its own rules."""
     same = [one for one in held.mappings if one.competence_id == row.competence_id and row.competence_id]
     name = "" if row.competence_id else row.competence
     row = row.model_copy(update={"competence": same[0].competence if same else name})
@@ -149,7 +150,7 @@ def _as_before(row: Row, held: MappingSet) -> Row:
 
 
 def _certifications(names: Names) -> list[tuple[str, str]]:
-    """Return all ways in which a cell may name a certification; a name that two share is none."""
+    """Return every way a cell can name a certification, excluding ambiguous names."""
     known = names.certifications.values()
     called = [one["name"] for one in known]
     alone = [(one["idnumber"], one["name"]) for one in known if one["name"] and called.count(one["name"]) == 1]

@@ -1,4 +1,4 @@
-"""Mappings in a spreadsheet: taken away with the proposal for the rest, and put in again."""
+"""Downloads the mappings as a spreadsheet, with proposals for unmapped items, and uploads it again."""
 
 import asyncio
 from typing import Any, Final
@@ -28,7 +28,7 @@ MAX_NOTE_CHARACTERS: Final = 500
 
 
 async def show(visit: Visit) -> Response:
-    """Offer the spreadsheet, and take it back."""
+    """Show the download and upload page."""
     return await _page(visit)
 
 
@@ -39,7 +39,7 @@ async def _page(visit: Visit, status: int = 200, problem: tuple[str, str] | None
 
 
 async def download(visit: Visit) -> Response:
-    """Send the draft, or what is in force, and the proposal for what has no mapping yet."""
+    """Download the draft or active mappings, with proposals for unmapped competences."""
     content, _ = await current(visit)
     proposal, called = await fetch_json(visit, GET_PROPOSAL.at(visit.vpd)), await names(visit)
     there = [[words] for _, words in choices(proposal["certifications"])]
@@ -56,7 +56,7 @@ async def download(visit: Visit) -> Response:
 
 
 async def take(visit: Visit) -> Response:
-    """Make a spreadsheet the draft, and go on to whom it would change; or to the draft, to show warnings."""
+    """Save an uploaded spreadsheet as the draft. Redirect to the preview, or to the draft if there are warnings."""
     file = visit.files.get("file", uploads.Upload()).content
     content, _ = await current(visit)
     if not file.strip():

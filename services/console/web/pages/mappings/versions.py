@@ -1,4 +1,4 @@
-"""Mappings: what is in force, the draft, its faults and effects; put into force, and gone back from."""
+"""Pages for mapping versions: view, check, preview, apply and roll back."""
 
 import asyncio
 from typing import Any, Final
@@ -39,7 +39,7 @@ DONE: Final = {
 
 
 async def overview(visit: Visit) -> Response:
-    """Show what is in force, what will be, the draft, what is not mapped, and what was done."""
+    """Show the active and scheduled mappings, the draft, unmapped items and the history."""
     return await _overview(visit, done=DONE.get(visit.asked("done"), ""))
 
 
@@ -68,9 +68,9 @@ async def _overview(visit: Visit, status: int = 200, **said: Any) -> Response:  
 
 
 def _missing(missing: list[Json] | None, shown: Json) -> list[Json] | None:
-    """Return what no mapping covers, and whether the draft does.
+    """Return the unmapped items, marking those that the draft covers.
 
-    People are decided for in the minutes after a version was applied; until then the service tells of them still.
+    The service still reports items for some minutes after a version is applied, so covered ones are filtered out.
     """
     if missing is None:
         return None
@@ -94,7 +94,7 @@ def _covers(row: Row, missing: Json) -> bool:
 
 
 async def begin(visit: Visit) -> Response:
-    """Begin a draft as what is in force; one that there is already stays as it is."""
+    """Start a draft from the active mappings. An existing draft is left unchanged."""
     content, number = await current(visit)
     why = why_of(visit)
     if not number and not why:
@@ -108,7 +108,7 @@ async def begin(visit: Visit) -> Response:
 
 
 async def draft(visit: Visit) -> Response:
-    """Show the draft, what is wrong with it, and what can be done with it."""
+    """Show the draft, its validation errors and the available actions."""
     return await _draft(visit, done=DONE.get(visit.asked("done"), ""))
 
 
@@ -156,7 +156,7 @@ async def preview(visit: Visit) -> Response:
 
 
 async def version(visit: Visit) -> Response:
-    """Show what one version says."""
+    """Show one version."""
     number = str(visit.request.path_params["version"])
     try:
         content = await fetch_json(visit, mappings.GET_VERSION.at(visit.vpd, number))
@@ -168,7 +168,7 @@ async def version(visit: Visit) -> Response:
 
 
 async def download(visit: Visit) -> Response:
-    """Give a version, or else the draft or what is in force, as YAML."""
+    """Download a version as YAML; by default the draft, or else the active mappings."""
     number = visit.asked("version")
     try:
         if number:
@@ -183,7 +183,7 @@ async def download(visit: Visit) -> Response:
 
 
 async def apply(visit: Visit) -> Response:
-    """Put the draft into force, today or on a later day; the one that the visitor saw, no other."""
+    """Activate the draft today or on a later date, only if it is unchanged since the user saw it."""
     why, said = why_of(visit), told(visit, "day", 20)
     day = typed_day(said)
     if said and day is None:
@@ -199,7 +199,7 @@ async def apply(visit: Visit) -> Response:
 
 
 async def discard(visit: Visit) -> Response:
-    """Throw the draft away."""
+    """Discard the draft."""
     why = why_of(visit)
     if not why:
         return await _draft(visit, 422, problem=("discard-why", SAY_WHY))
@@ -207,7 +207,7 @@ async def discard(visit: Visit) -> Response:
 
 
 async def undo(visit: Visit) -> Response:
-    """Go back to the version before, or call off one that is to come; only from the one that the visitor saw."""
+    """Roll back to the previous version or cancel a scheduled one, only from the version the user saw."""
     why, seen = why_of(visit), told(visit, "seen", 20)
     if not why:
         return await _overview(visit, 422, problem=("undo-why", SAY_WHY))

@@ -1,4 +1,4 @@
-"""The first pages: how last night went, everywhere and at one trust, and what needs somebody."""
+"""The home pages: last night's status for all trusts and for one, and the issues that need attention."""
 
 import asyncio
 from collections.abc import Sequence
@@ -25,16 +25,16 @@ from shared.contracts import accounts, confirmations, ingest
 from shared.network.service_client import ServiceError
 
 PAGE: Final = 200
-"""Files that are asked for at once: in most trusts those of weeks."""
+"""Files fetched per request, which is weeks of files for most trusts."""
 MOST: Final = 1000
-"""Files that a night is told from, besides what an LMS sends by requests."""
+"""The limit on files in a nightly summary, excluding those an LMS sends by HTTP request."""
 DAYS: Final = timedelta(days=3)
-"""What came longer before the newest is history, unless it is not settled."""
+"""Files received longer than this before the newest are omitted, unless they are unfinished."""
 
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """One trust, in the list of all."""
+    """One trust's row on the home page."""
 
     trust: TrustConfig
     matters: Sequence[Matter]
@@ -42,17 +42,17 @@ class Line:
 
     @property
     def state(self) -> str:
-        """Whether something cannot wait, something waits for somebody, or nothing does."""
+        """``act`` for an urgent issue, ``see`` for any other issue, ``good`` for none."""
         return "good" if not self.matters else "act" if self.matters[0].what in URGENT else "see"
 
     @property
     def page(self) -> str:
-        """The page where the worst of it is seen to."""
+        """The page for resolving the most severe issue."""
         return SEEN_TO.get(self.matters[0].what, "tonight") if self.matters else "tonight"
 
 
 async def home(visit: Visit) -> Response:
-    """Show all trusts somebody has a role at, the worst first; go straight on where it is only one."""
+    """List the user's trusts, most severe issues first. Redirect if there is only one."""
     trusts = [trust for trust in visit.site.config.trusts if visit.caller.may(trust.vpd, Right.SEE)]
     if len(trusts) == 1:
         return RedirectResponse(f"/trusts/{trusts[0].vpd}/tonight", 303)
@@ -66,7 +66,7 @@ async def home(visit: Visit) -> Response:
 
 
 async def switch(visit: Visit) -> Response:
-    """Go to another trust's night."""
+    """Redirect to another trust's nightly summary."""
     vpd = visit.asked("trust")
     if vpd not in visit.caller.trusts:
         raise PageError(404, "There is no such trust, or you have no role at it.")
@@ -74,7 +74,7 @@ async def switch(visit: Visit) -> Response:
 
 
 async def tonight(visit: Visit) -> Response:
-    """Show a trust's night. With ``updates=off`` the page stays as it is until it is loaded again."""
+    """Show a trust's nightly summary. ``updates=off`` disables automatic refresh."""
     said, nights = await asyncio.gather(_said(visit), _read_nights(visit, [visit.trust]))
     parts = night(said)
     return visit.page(
@@ -129,7 +129,7 @@ async def _said(visit: Visit) -> Said:
 
 
 async def _files(visit: Visit) -> list[dict[str, Any]] | None:
-    """Return the files of the last days in which any came, and what is not settled; None: nobody can tell."""
+    """Return the most recent files and any unfinished ones; None if ``ingest`` is unavailable."""
     try:
         found = await _newest(visit)
         open_ = await visit.site.client.call(ingest.LIST_FILES.at(visit.vpd), unsettled=True, limit=MOST)

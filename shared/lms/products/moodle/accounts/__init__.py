@@ -1,1 +1,1 @@
-"""Accounts in Moodle: found, made, changed and suspended."""
+"""Finds, creates, updates and suspends Moodle accounts."""

@@ -1,4 +1,4 @@
-"""Accounts of other making: finding those that may be somebody's, and giving one our idnumber."""
+"""Finds existing accounts that may belong to a person, and links one by setting our idnumber."""
 
 import re
 from collections.abc import Sequence
@@ -14,13 +14,13 @@ from shared.lms.products.moodle.write_calls import LOST, MoodleWriter
 from shared.lms.writer_port import Answer, Candidate, Sought
 
 _OURS: Final = re.compile(r"[0-9]{3,4}-\S+")
-"""Trust and person ID: an account with such an idnumber is somebody's already."""
+"""Trust and person ID: an account with such an idnumber is already linked."""
 
 
 async def candidates(search: MoodleSearch, sought: Sequence[Sought]) -> list[list[Candidate]]:
-    """Return, for each person, accounts with the same idnumber, username, address or last name, in order of their id.
+    """Return, for each person, accounts with the same idnumber, username, e-mail or last name, ordered by id.
 
-    The employee number counts as an idnumber and as a username. The site's own accounts are nobody's. Raises
+    The employee number counts as an idnumber and as a username. The site's own accounts are excluded. Raises
     LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
     """
     if not sought:
@@ -33,7 +33,7 @@ async def candidates(search: MoodleSearch, sought: Sequence[Sought]) -> list[lis
     for one in sought:
         rows = [*by_idnumber.get(one.idnumber, ()), *by_idnumber.get(one.employee_number, ())]
         rows += [by_username[name] for name in (one.username, _login(one)) if name in by_username]
-        # Profile fields cannot be searched; whoever changed one name mostly kept the other.
+        # Profile fields cannot be searched; people who change one name usually keep the other.
         named = [*await search.by_name("lastname", one.last_name), *await search.by_name("firstname", one.first_name)]
         rows += [*await search.by_email(one.email), *named]
         different = {row.id: row for row in rows if row.id != own and row.username not in PROTECTED}

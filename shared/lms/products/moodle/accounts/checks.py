@@ -1,7 +1,7 @@
-"""What is looked at before a Moodle site is worked on.
+"""Preflight checks for writing accounts to a Moodle site.
 
-The site's own information lists the functions of the service and tells nothing about rights, so each right is tried: by
-looking up somebody known, and by writing calls that cannot succeed.
+The site information lists the service's functions but not its permissions, so each permission is probed: by looking up
+a known account, and with write calls that cannot succeed.
 """
 
 from collections.abc import Sequence
@@ -39,13 +39,13 @@ _NOBODY: Final = (
         ),
     ),
 )
-"""Writing calls that cannot succeed: an id nobody has, and a person without name and address."""
+"""Write calls that cannot succeed: an id that does not exist, and a user without a name or e-mail address."""
 
 _MOMENTS: Final = tuple(datetime(year, month, 1, tzinfo=UTC) for year in range(1970, 2038) for month in range(1, 13))
 
 
 async def findings(call: MoodleCall, search: MoodleSearch, more: Sequence[str] = ()) -> list[Finding]:
-    """Return what has to be put right on the site, which must offer the functions ``more`` too.
+    """Return the problems to fix on the site, which must also offer ``extra_functions``.
 
     Raises LmsUnavailableError and LmsBusyError.
     """
@@ -100,7 +100,7 @@ async def _zone(search: MoodleSearch) -> list[Finding]:
 
 
 def _same(name: str, zone: ZoneInfo) -> bool:
-    """Whether a zone keeps the same hours, under whatever name."""
+    """Whether the named zone has the same UTC offsets as ``zone``."""
     try:
         other = ZoneInfo(name)
     except (KeyError, ValueError, OSError):
@@ -109,7 +109,7 @@ def _same(name: str, zone: ZoneInfo) -> bool:
 
 
 async def _canary(search: MoodleSearch) -> list[Finding]:
-    """Look somebody known up, in every way we look people up; the token's own account would always be seen."""
+    """Look up a known account with every search that we use. The token's own account is always visible."""
     if not search.known_user:
         return [Finding("canary-unset", "Set lms.moodle.known_user to the idnumber of an account that will stay.")]
     rows = await search.by_field("idnumber", [search.known_user])

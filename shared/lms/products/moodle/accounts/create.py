@@ -1,6 +1,7 @@
-"""Creating accounts in Moodle: one at a time, after looking whether the username or the address is somebody's.
+"""Creates Moodle accounts one at a time, after checking that the username and e-mail address are free.
 
-Its refusals tell no reason, so it is looked up why; what was lost on the way may still commit, and is not repeated.
+Moodle gives no reason for a rejection, so lookups diagnose it. A call whose response was lost may still commit, and is
+not repeated.
 """
 
 import secrets
@@ -27,7 +28,7 @@ class MoodleMaker:
         self._unsettled = unsettled
 
     async def create(self, accounts: Sequence[Account]) -> dict[str, Answer | None]:
-        """Create accounts one by one; None: it is there now, and has to be read back.
+        """Create accounts one by one. A result of None means that the account exists and must be read back.
 
         None of them was found by its idnumber. Raises LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
         """
@@ -69,7 +70,7 @@ class MoodleMaker:
         )
 
     async def _why(self, account: Account, otherwise: str) -> Answer | None:
-        """Find out by look-ups why an account was not created: Moodle does not tell."""
+        """Use lookups to find out why an account was not created, because Moodle gives no reason."""
         if (await self._search.by_idnumbers([account.idnumber])).get(account.idnumber):
             return None
         if await self._search.by_usernames([account.username]):
@@ -78,7 +79,7 @@ class MoodleMaker:
 
 
 def _new(account: Account) -> Entry:
-    """Return the entry that creates an account. Of a password that Moodle keeps itself, nobody here knows anything."""
+    """Return the entry that creates an account. The bridge never learns a password that Moodle manages."""
     auth = account.auth or "manual"
     values = {"idnumber": account.idnumber, **core_of(account), "auth": auth}
     if account.middle_names:

@@ -1,4 +1,4 @@
-"""Two guards of the Moodle driver: one at a time for a person, and patience with outcomes nobody knows yet."""
+"""Concurrency guards for the Moodle driver: per-key locks, and tracking of writes with unknown outcomes."""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterable
@@ -11,9 +11,9 @@ Test = Callable[[Row | None], bool]
 
 
 class KeyLocks:
-    """A lock for each key, there while somebody holds or wants it.
+    """A lock per key, which exists while it is held or awaited.
 
-    Moodle's own checks before a creation see nothing of another creation going on, and only usernames are unique.
+    Moodle's checks before a creation do not see concurrent creations, and only usernames are unique.
     """
 
     def __init__(self) -> None:
@@ -21,7 +21,7 @@ class KeyLocks:
 
     @asynccontextmanager
     async def hold(self, keys: Iterable[str]) -> AsyncIterator[None]:
-        """Hold the locks of all keys; they are taken in order, so that two batches never wait for each other."""
+        """Hold the locks of all keys, acquired in sorted order to avoid deadlocks."""
         async with AsyncExitStack() as held:
             for key in sorted(set(keys)):
                 await held.enter_async_context(self._one(key))
@@ -47,7 +47,7 @@ class _Open:
 
 
 class Unsettled:
-    """Writing calls whose reply was lost. They may still commit, so nothing is done about their accounts meanwhile."""
+    """Write calls whose response was lost. They may still commit, so their accounts are left alone meanwhile."""
 
     def __init__(self, settling: float, clock: Callable[[], float]) -> None:
         self._settling = settling
@@ -55,11 +55,11 @@ class Unsettled:
         self._open: dict[str, _Open] = {}
 
     def add(self, idnumber: str, seen: Test) -> None:
-        """Note a lost reply; ``seen`` tells from the account as it is found whether the call has committed."""
+        """Record a lost response. ``is_committed`` decides from the current account whether the call committed."""
         self._open[idnumber] = _Open(self._clock() + self._settling, seen)
 
     def holds(self, idnumber: str, found: Row | None) -> bool:
-        """Whether the outcome is still open; once it has been seen, or its time has passed, it is not."""
+        """Whether the write is still pending: not yet seen to have committed, and not timed out."""
         one = self._open.get(idnumber)
         if one is None:
             return False

@@ -1,4 +1,4 @@
-"""Accounts as Moodle shows them, and how they differ from what we want."""
+"""Parses Moodle accounts and compares them with the desired state."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -44,7 +44,7 @@ class Row:
 
 
 def read_rows(value: object, zone: ZoneInfo) -> list[Row]:
-    """Return the accounts of an answer. Raises LmsUnavailableError when it has another shape than Moodle's."""
+    """Parse the accounts in a response. Raises LmsUnavailableError if it has an unexpected shape."""
     if not isinstance(value, list):
         raise LmsUnavailableError("what answered a look-up is not Moodle: it sent no list")
     try:
@@ -82,7 +82,7 @@ def _day_or_moment(moment: datetime) -> str:
 
 
 def candidate(row: Row) -> Candidate:
-    """Return an account in the words of the port; of dates the day only."""
+    """Convert a Moodle account to the port's ``Candidate``, with dates reduced to days."""
     days = {name: moment.date().isoformat() for name, moment in row.days.items()}
     return Candidate(
         lms_id=str(row.id),
@@ -98,7 +98,7 @@ def candidate(row: Row) -> Candidate:
 
 
 def core_of(account: Account) -> dict[str, str]:
-    """Return the fields of an account that Moodle shows again; all but the middle names, which it never shows."""
+    """Return the core fields that can be read back. Moodle never returns middle names."""
     return {
         "username": account.username,
         "firstname": account.first_name,
@@ -114,7 +114,7 @@ def sent(field: ProfileField) -> str:
 
 
 def differences(row: Row, account: Account) -> Entry:
-    """Return what must be written to bring an account to what is wanted. Its suspension is not among it."""
+    """Return the changes that bring an account to the desired state, except suspension."""
     values = {name: value for name, value in core_of(account).items() if row.core.get(name) != value}
     custom = [(one.name, sent(one)) for one in account.fields if _held(row, one) != sent(one)]
     return Entry({"id": str(row.id), **values}, custom)
@@ -125,7 +125,7 @@ def _held(row: Row, field: ProfileField) -> str:
 
 
 def in_another_zone(row: Row, account: Account, zone: ZoneInfo) -> bool:
-    """Whether a date we wrote was kept as midnight of another time zone: every date would be falsified so."""
+    """Whether a date we wrote was stored as midnight in another time zone, which would corrupt every date."""
     for one in account.fields:
         if one.kind == "date" and one.value and one.name in row.days:
             wanted = datetime.combine(date.fromisoformat(one.value), time(), zone)

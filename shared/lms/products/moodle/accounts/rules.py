@@ -1,6 +1,6 @@
-"""What Moodle takes, checked by us: a refusal of Moodle's tells no reason, and much is lost without any refusal.
+"""Validates accounts before sending: Moodle rejects without a reason, and drops many values silently.
 
-The lengths are those of its database; the rules were seen on Moodle 4.3.
+The lengths are those of its database; the rules were observed on Moodle 4.3.
 """
 
 import re
@@ -22,7 +22,7 @@ _TAG = re.compile(r"<(?!\s)")
 
 
 def tidy(account: Account) -> Account:
-    """Return the account in composed Unicode (NFC), without blanks around its values: Moodle keeps what it is sent."""
+    """Normalise the account's values to NFC and strip them, because Moodle stores them as sent."""
     return replace(
         account,
         idnumber=_tidy(account.idnumber),
@@ -50,9 +50,9 @@ def is_username(text: str) -> bool:
 
 
 def fault(account: Account, menus: Menus) -> str:
-    """Return the code of the first rule that a tidy account breaks, or an empty text.
+    """Return the code of the first rule that a normalised account breaks, or an empty string.
 
-    ``menus`` gives the options of each menu field: a value that is not among them erases the one held.
+    ``menus`` gives each menu field's options: any other value erases the stored one.
     """
     if len({one.name for one in account.fields}) < len(account.fields):
         return "field-twice"
@@ -75,7 +75,7 @@ def _core_fault(account: Account) -> str:
 
 
 def _is_name(text: str) -> bool:
-    """Moodle takes ``<`` for the beginning of a tag unless a blank follows."""
+    """Moodle treats ``<`` as the start of a tag unless whitespace follows."""
     return readable(text) and not _TAG.search(text) and not text.endswith("<")
 
 

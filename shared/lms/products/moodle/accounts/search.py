@@ -1,4 +1,4 @@
-"""Looking accounts up. Without rights to see, Moodle says that nobody is there, so somebody known is looked up too."""
+"""Looks up accounts. Without view permissions Moodle returns nothing, so a canary account is looked up too."""
 
 from collections.abc import Iterable, Sequence
 from typing import Final, Literal
@@ -39,7 +39,7 @@ class MoodleSearch:
         return function in self._functions
 
     def know_own(self, info: object) -> None:
-        """Take the id of the service account, and the functions it may call, from what the site says of itself."""
+        """Store the service account's id and permitted functions from the site information."""
         own = info.get("userid") if isinstance(info, dict) else None
         if not isinstance(own, int):
             raise LmsUnavailableError("what answered is not Moodle: its site information has another shape")
@@ -48,9 +48,10 @@ class MoodleSearch:
         self._functions = frozenset(str(one.get("name")) for one in functions if isinstance(one, dict))
 
     async def by_idnumbers(self, idnumbers: Iterable[str]) -> dict[str, list[Row]]:
-        """Return the accounts with each of these idnumbers; there may be several, as Moodle does not keep them unique.
+        """Return the accounts for each idnumber. Moodle does not enforce uniqueness, so there may be several.
 
-        Raises LmsMisconfiguredError when the known account is not found along with them: then "nobody" means nothing.
+        Raises LmsMisconfiguredError if the canary account is not found too, because an empty result is then
+        meaningless.
         """
         if not self.known_user:
             raise LmsMisconfiguredError(
@@ -69,7 +70,7 @@ class MoodleSearch:
         return found
 
     async def by_usernames(self, usernames: Iterable[str]) -> dict[str, Row]:
-        """Return the account of each of these usernames; what can be no username is not looked for."""
+        """Return the account for each username, skipping invalid usernames."""
         wanted = sorted({name for name in usernames if is_username(name)})
         rows: list[Row] = []
         for some in slices(wanted, self._call.variables, taken=1):
@@ -82,9 +83,9 @@ class MoodleSearch:
         return read_rows(await self._call.ask(_BY_FIELD, pairs), self.zone)
 
     async def addresses_taken(self, emails: Iterable[str]) -> set[str]:
-        """Return which of these addresses accounts have as they are written, or in small letters.
+        """Return the e-mail addresses that are in use, as written or in lower case.
 
-        Of an address in other letters Moodle itself knows when it creates.
+        Moodle itself detects other letter cases when it creates an account.
         """
         wanted = sorted({form for email in emails if readable(email) for form in (email, email.lower())} - {""})
         found: set[str] = set()
@@ -107,11 +108,11 @@ class MoodleSearch:
             return []
         answer = await self._call.ask(_SEARCH, [("criteria[0][key]", key), ("criteria[0][value]", escaped(text))])
         if not isinstance(answer, dict) or answer.get("warnings"):
-            # A key that is not known is passed over, and everybody is found.
+            # Moodle ignores an unknown key and returns every user.
             raise LmsMisconfiguredError(f"Moodle does not search accounts by {key}; its version may not be known.")
         return read_rows(answer.get("users"), self.zone)
 
 
 def escaped(text: str) -> str:
-    """Return a text in which the signs that stand for anything (``%`` and ``_``) stand for themselves."""
+    """Escape the SQL wildcards ``%`` and ``_``."""
     return text.replace("\\", "\\\\").replace("%", "\\%").replace("_", "\\_")

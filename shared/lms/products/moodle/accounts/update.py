@@ -1,7 +1,6 @@
-"""Changing accounts that are there: compare, write the differences, read back.
+"""Updates existing accounts: compares, writes the differences and reads them back.
 
-Moodle's answers are not enough: a profile field it does not know, or a value its menu does not have, is lost without a
-word.
+Moodle's responses are not enough: it silently drops an unknown profile field or menu value.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -21,16 +20,16 @@ APPLIED: Final = Answer("applied")
 Answers = dict[str, Answer]
 Wanted = Mapping[str, Account]
 Kept = Callable[[str, Row], bool]
-"""Whether an account, by its idnumber and as it is found, now is as it was written."""
+"""Given an idnumber and the account as read back, whether it matches what was written."""
 
 
 def rejected(code: str) -> Answer:
-    """Return a refusal."""
+    """Return a rejected result."""
     return Answer("rejected", code)
 
 
 def unknown(code: str = LOST) -> Answer:
-    """Return an outcome nobody knows."""
+    """Return a result for an unknown outcome."""
     return Answer("unknown", code)
 
 
@@ -47,11 +46,11 @@ class MoodleChanger:
         self._middle: dict[str, str] = {}
 
     def know_middle_names(self, account: Account) -> None:
-        """Remember middle names as Moodle has taken them: it never shows them, so nothing else can be compared."""
+        """Cache the middle names that Moodle accepted. It never returns them, so there is nothing else to compare."""
         self._middle[account.idnumber] = account.middle_names
 
     async def find(self, idnumbers: Iterable[str]) -> tuple[Answers, dict[str, Row]]:
-        """Return the accounts that may be worked on, and the answers of those that may not."""
+        """Return results for the accounts that cannot be changed, and the accounts that can."""
         keys = list(idnumbers)
         found = await self._search.by_idnumbers(keys)
         own = await self._search.own_id()
@@ -89,7 +88,7 @@ class MoodleChanger:
         return Entry({**entry.values, "middlename": account.middle_names}, entry.custom)
 
     async def flag(self, rows: Mapping[str, Row], *, suspended: bool) -> Answers:
-        """Suspend or open accounts, in calls of their own: another fault of an account would undo the suspension."""
+        """Suspend or reactivate accounts in separate calls, because any other error would undo the suspension."""
         word = "1" if suspended else "0"
         todo = {
             key: (row, Entry({"id": str(row.id), "suspended": word}))
@@ -100,7 +99,7 @@ class MoodleChanger:
         return done | await self._write(todo, lambda _, row: row.suspended is suspended, {})
 
     async def _write(self, todo: Mapping[str, tuple[Row, Entry]], kept: Kept, wanted: Wanted) -> Answers:
-        """Write entries and read them back; ``kept`` tells whether an account now is as it was written."""
+        """Write entries and read them back. ``matches`` checks an account against what was written."""
         if not todo:
             return {}
         codes = await self._writer.update({row.id: entry for row, entry in todo.values()})

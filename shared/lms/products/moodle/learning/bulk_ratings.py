@@ -1,4 +1,4 @@
-"""Many ratings at once, by ESR Bridge's plugin in Moodle (``lms-plugins/moodle``)."""
+"""Writes ratings in bulk through ESR Bridge's Moodle plugin (``lms-plugins/moodle``)."""
 
 import asyncio
 import time
@@ -20,9 +20,10 @@ AT_ONCE: Final = 200
 
 
 class ManyRatings:
-    """Rates on a site that has the plugin. ``settling``: seconds a call may go on there after its reply was lost.
+    """Writes ratings on a site that has the plugin.
 
-    Methods raise LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
+    ``commit_delay_seconds`` is how long a call may keep running after its response was lost. Methods raise
+    LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
     """
 
     def __init__(
@@ -40,11 +41,11 @@ class ManyRatings:
         self._turn = asyncio.Lock()
 
     async def rate(self, wanted: Sequence[Rating], absent: str) -> list[Answer]:
-        """Make the ratings that are not noted yet. ``absent``: what it is called that there is no such competency."""
+        """Write the ratings that do not exist yet. ``missing_code`` is the error code for an unknown competency."""
         answers: list[Answer] = []
         for first in range(0, len(wanted), AT_ONCE):
             some = wanted[first : first + AT_ONCE]
-            async with self._turn:  # between the look at notes and the ratings nobody else may rate
+            async with self._turn:  # no other rating may happen between reading the notes and writing
                 open_ = self._clock() < self._open_until
                 answers += [unknown(NOT_TRIED)] * len(some) if open_ else await self._some(some, absent)
         return answers
@@ -83,7 +84,7 @@ class ManyRatings:
 
 
 def _refusal(row: Json, absent: str) -> str:
-    """Return why nobody can be rated."""
+    """Return the code for why the row cannot be rated, or an empty string."""
     if row["user"] <= 0:
         return "idnumber-ambiguous" if row["user"] else "unknown-account"
     if row["suspended"]:

@@ -1,4 +1,4 @@
-"""What is looked at before anybody is rated on a Moodle site: the framework, its scale, and the right to rate."""
+"""Preflight checks for ratings on a Moodle site: the framework, its scale and the permission to rate."""
 
 from typing import Final
 
@@ -30,7 +30,7 @@ _NO_PLACE: Final = Finding(
 
 
 async def findings(call: MoodleCall, search: MoodleSearch, settings: MoodleSettings) -> list[Finding]:
-    """Return what has to be put right before ratings. Raises LmsUnavailableError and LmsBusyError."""
+    """Return the problems to fix before rating. Raises LmsUnavailableError and LmsBusyError."""
     reply = await call.exchange("core_competency_read_competency_framework", [("id", str(settings.framework))])
     refused = _of_the_framework(reply)
     if refused:
@@ -66,10 +66,10 @@ async def _of_competencies(call: MoodleCall, search: MoodleSearch, settings: Moo
 
 
 async def _may_rate(call: MoodleCall, search: MoodleSearch, competency: int) -> list[Finding]:
-    """Look at a rating of the known account: to look is to be told whether one may rate."""
+    """Read a rating summary of the canary account, which reports whether we may rate."""
     known = await search.by_field("idnumber", [search.known_user])
     if not known:
-        return []  # told by the look at accounts
+        return []  # reported by the account checks
     pairs = [("userid", str(known[0].id)), ("competencyid", str(competency))]
     reply = await call.exchange(SUMMARY, pairs)
     may = reply.verdict == "done" and isinstance(reply.value, dict) and bool(reply.value.get("cangrade"))

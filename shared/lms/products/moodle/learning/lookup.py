@@ -1,4 +1,4 @@
-"""The competency framework of a Moodle site: which competency stands for what, and how it is rated."""
+"""Looks up the competencies in a Moodle site's framework, and the grade to give for each."""
 
 import json
 from collections.abc import Mapping
@@ -18,7 +18,7 @@ FUNCTIONS: Final = (_FRAMEWORK, _LIST, _VALUES)
 
 @dataclass(frozen=True, slots=True)
 class Competency:
-    """A competency. ``grade``: the place on its scale that is given, 0 when there is none to give."""
+    """A competency. ``grade`` is the scale position to give, or 0 if there is none."""
 
     id: int
     grade: int

@@ -1,7 +1,7 @@
-"""Notes under competency ratings: what makes a rating tell a date, and a repeated one known. No I/O here.
+"""Notes on competency ratings, which carry the dates and identify duplicates. No I/O here.
 
-A rating always bears the time of its making and each call adds one, so the note carries what ESR said, as JSON, with a
-key. Moodle refuses a note with a tag in it, and keeps anything else byte by byte.
+A rating always has its creation time and each call adds a new one, so the note carries ESR's data as JSON, with a key.
+Moodle rejects a note that contains a tag, and stores anything else unchanged.
 """
 
 import json
@@ -16,7 +16,7 @@ SOURCE: Final = "ESR"
 
 @dataclass(frozen=True, slots=True)
 class Note:
-    """What a note of ours says. Dates are ISO days; ``reference`` and ``name`` are those of evidence."""
+    """The contents of a bridge note. Dates are ISO days; ``reference`` and ``name`` apply to evidence."""
 
     key: str
     completed: str
@@ -27,7 +27,7 @@ class Note:
 
 @dataclass(frozen=True, slots=True)
 class Rating:
-    """A rating that is wanted. ``competency``: its idnumber."""
+    """A rating to write. ``competency`` is the competency's idnumber."""
 
     idnumber: str
     competency: str
@@ -35,12 +35,12 @@ class Rating:
 
 
 def of_certification(one: Certification) -> Note:
-    """Return the note of a certification: person, certification and day make it the same one."""
+    """Return a certification's note, keyed by person, certification and date."""
     return Note(f"{one.idnumber}|{one.certification}|{one.completed_on}", one.completed_on, one.expires_on)
 
 
 def of_evidence(one: Evidence) -> Note:
-    """Return the note of a piece of evidence: person and reference make it the same one."""
+    """Return an evidence item's note, keyed by person and reference."""
     return Note(f"{one.idnumber}|evidence|{one.reference}", one.completed_on, one.expires_on, one.reference, one.name)
 
 
@@ -51,7 +51,7 @@ def written(note: Note) -> str:
 
 
 def read(texts: Iterable[str]) -> list[Note]:
-    """Return our notes among those of ratings; what people wrote is passed over."""
+    """Parse the bridge's notes, skipping those that people wrote."""
     return [note for text in texts if (note := _read(text)) is not None]
 
 
@@ -67,10 +67,10 @@ def _read(text: str) -> Note | None:
 
 
 def is_told(note: Note, held: Sequence[Note]) -> bool:
-    """Whether notes, newest first, make another one needless.
+    """Whether the existing notes, newest first, make this one unnecessary.
 
-    A certification is told again when its expiry was corrected, and never once a later completion is noted: the rating
-    would say less than it did. Evidence is told once.
+    A certification is written again if its expiry was corrected, but never once a later completion is recorded, which
+    it would hide. Evidence is written once.
     """
     if note.reference:
         return any(one.key == note.key for one in held)

@@ -1,7 +1,7 @@
-"""What people have learnt, as competency ratings in Moodle: the rating says that, its note says when.
+"""Writes training records as Moodle competency ratings, with the dates in each rating's note.
 
-A rating is not idempotent, so the notes of earlier ones are read first. Moodle would rate deleted and suspended
-accounts too, so those are refused here.
+Rating is not idempotent, so earlier notes are read first. Moodle would also rate deleted and suspended accounts, so
+those are rejected here.
 """
 
 import time
@@ -28,9 +28,10 @@ SUMMARY: Final = "tool_lp_data_for_user_competency_summary"
 
 
 class MoodleRatings:
-    """Rates on one site. ``settling``: seconds a call may go on at the site after its reply was lost.
+    """Writes ratings on one site.
 
-    Methods raise LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
+    ``commit_delay_seconds`` is how long a call may keep running after its response was lost. Methods raise
+    LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
     """
 
     def __init__(
@@ -65,9 +66,9 @@ class MoodleRatings:
         return await self._rate_all(wanted, "evidence-competency-unknown")
 
     async def _rate_all(self, wanted: Sequence[Rating], absent: str) -> list[Answer]:
-        """Rate all at once where the site has our plugin, else one after the other.
+        """Rate in bulk if the site has our plugin, otherwise one at a time.
 
-        Once a reply was lost the site may be going away, and the rest is not tried.
+        After a lost response the site may be unavailable, so the rest are not tried.
         """
         if not wanted:
             return []
@@ -105,7 +106,7 @@ class MoodleRatings:
             return unknown()
         answer = await self._grade(pair, competency.grade, note)
         if answer.code == WRITE_FAILED:
-            # Of several first ratings at once the database refuses some: ours is there now, or may be tried once more.
+            # The database rejects some concurrent first ratings: ours either exists now or can be retried once.
             answer = APPLIED if await self._is_told(pair, note) else await self._grade(pair, competency.grade, note)
         return answer
 
@@ -123,7 +124,7 @@ class MoodleRatings:
             case "conflict":
                 return rejected(WRITE_FAILED)
             case _:
-                # Also an answer that Moodle itself could not make: the rating may be there all the same.
+                # Includes Moodle failing to build its response, when the rating may still exist.
                 return APPLIED if await self._is_told(pair, note) else rejected("rating-refused")
 
     async def _is_told(self, pair: tuple[int, int], note: Note) -> bool:
@@ -132,7 +133,7 @@ class MoodleRatings:
 
 
 def _refusal(rows: Sequence[Row]) -> str:
-    """Return why nobody can be rated."""
+    """Return the code for why the account cannot be rated, or an empty string."""
     if not rows:
         return "unknown-account"
     if len(rows) > 1:

@@ -1,8 +1,8 @@
-"""Rows of Totara's completion upload: what it could not take, what must not share a file, and the file itself.
+"""Validates, selects and writes the rows of Totara's completion upload.
 
-The upload refuses a whole file for one row of another width, takes an impossible due date for another day, certifies
-on dates that are yet to come, and where a file holds two dates of one person and certification it can lose completions
-of other people in it. So every value is checked before, and a file has one row of each person and certification.
+The upload rejects a whole file for one row of the wrong width, reads an impossible due date as another day, and
+certifies on future dates. If a file has two dates for one person and certification, it can lose other people's
+completions. So every value is validated first, and a file has one row per person and certification.
 """
 
 import csv
@@ -41,7 +41,7 @@ _STRFTIME: Final = {
 
 @dataclass(frozen=True, slots=True)
 class UploadRow:
-    """One row. A file holds one of each ``group``; rows with equal ``digest`` say the same."""
+    """One row. A file holds one row per ``group``; rows with the same ``digest`` are duplicates."""
 
     cells: tuple[str, ...]
     group: str
@@ -52,11 +52,11 @@ class UploadRow:
 def completion_row(
     one: Certification, username: str, today: date, settings: CompletionUploadSettings
 ) -> UploadRow | str:
-    """Return the row of a completion, or the code of what keeps it from being sent.
+    """Return a completion's row, or the error code that prevents sending it.
 
-    The certification is named by its idnumber alone: with two names, of which one is not right, nothing is matched.
-    ``username`` has to be exactly as the LMS holds it. Whether the date would certify for any time at all is not looked
-    at: that depends on the certification's terms, and was decided before (``services/competency``).
+    Only the certification's idnumber is sent: if one of two names is wrong, nothing matches. ``username`` must be
+    exactly as stored in the LMS. Whether the date gives a valid certification period is not checked here:
+    ``services/competency`` has already decided that.
     """
     certification = one.certification.strip()
     fault = (
@@ -70,10 +70,10 @@ def completion_row(
 
 
 def evidence_row(one: Evidence, username: str, today: date, settings: CompletionUploadSettings) -> UploadRow | str:
-    """Return the row of an item of evidence, or the code of what keeps it from being sent.
+    """Return an evidence item's row, or the error code that prevents sending it.
 
-    It has a short name, which becomes the item's, and an idnumber that no certification has: so it is evidence for
-    certain, even where a certification has that short name. An idnumber that stands beside two short names fails.
+    It has a short name, which becomes the item's name, and an idnumber that no certification has. It is therefore
+    always evidence, even if a certification has that short name. An idnumber used with two short names fails.
     """
     idnumber = f"{EVIDENCE_MARK}{one.reference.strip()}"
     name = one.name.strip()
@@ -89,9 +89,9 @@ def evidence_row(one: Evidence, username: str, today: date, settings: Completion
 
 
 def choose(rows: Iterable[UploadRow], limit: int) -> list[UploadRow]:
-    """Return the rows of the next file: of each group the oldest, ``limit`` at most.
+    """Select the next file's rows: the oldest of each group, up to ``limit``.
 
-    The oldest first, so that each later one is counted from what the one before left behind.
+    The oldest goes first because each later completion is calculated from the previous one's result.
     """
     oldest: dict[str, UploadRow] = {}
     for row in rows:
@@ -152,5 +152,5 @@ def _shown(day: str, settings: CompletionUploadSettings) -> str:
 
 
 def digest_of(*parts: str) -> str:
-    """Return what texts are remembered by."""
+    """Return the digest that identifies these strings in the driver state."""
     return hashlib.sha256("\x1f".join(parts).encode()).hexdigest()[:32]

@@ -1,6 +1,6 @@
-"""What the driver of the completion upload has to remember: nothing answers there, and a file may lie for days.
+"""Persistent state of the completion upload driver, which gets no responses and whose files may wait for days.
 
-Rows are remembered by digests: no names, no idnumbers and no dates are in it.
+Rows are stored as digests, so the state contains no names, idnumbers or dates.
 """
 
 import json
@@ -15,7 +15,7 @@ from shared.lms.driver_state import Entries, Notebook, Storage
 
 @dataclass(frozen=True, slots=True)
 class Placed:
-    """A file that was put into the folder and not seen to be taken yet. ``rows``, ``groups``: digests."""
+    """A delivered file that has not been collected yet. ``rows`` and ``groups`` are digests."""
 
     name: str
     rows: Sequence[str]
@@ -23,21 +23,21 @@ class Placed:
 
 
 class Memory:
-    """The files that lie in the folder, and evidence that was sent at any time."""
+    """The pending files, and all evidence ever sent."""
 
     def __init__(self, notebook: Notebook | None = None) -> None:
         self._notebook = notebook or Notebook()
 
     @classmethod
     async def recall(cls, storage: Storage, former: Path) -> Self:
-        """Return what was kept; ``former``: the file that earlier releases kept it in.
+        """Load the stored state. ``legacy_path`` is the file that earlier releases used.
 
-        Raises ConfigurationError when that file is needed and is not one of ours.
+        Raises ConfigurationError if that file is needed and is invalid.
         """
         return cls(await Notebook.open(storage, lambda: of_file(former)))
 
     async def keep(self) -> None:
-        """Write down what has changed."""
+        """Persist the changes."""
         await self._notebook.keep()
 
     def next_number(self) -> int:
@@ -48,32 +48,32 @@ class Memory:
 
     @property
     def files(self) -> list[Placed]:
-        """The files that lay in the folder when it was looked at last, and those placed since."""
+        """The files that were pending at the last poll, and those delivered since."""
         return [Placed(name, *digests) for name, digests in self._notebook.chapter("file").items()]
 
     def note_file(self, file: Placed) -> None:
-        """A file is being placed."""
+        """Record a file that is being delivered."""
         self._notebook.put("file", file.name, [list(file.rows), list(file.groups)])
 
     def drop_file(self, file: Placed) -> None:
-        """A file is gone: somebody took it, or it never came to be there."""
+        """Remove a file that was collected or never arrived."""
         self._notebook.drop("file", file.name)
 
     def was_sent(self, digest: str) -> bool:
-        """Whether an item of evidence was sent: the upload makes another one of each repetition."""
+        """Whether an evidence item was sent. Each repeated upload would create a duplicate."""
         return digest in self._notebook.chapter("evidence")
 
     def note_evidence(self, digests: Iterable[str]) -> None:
-        """Evidence was sent."""
+        """Record evidence as sent."""
         for digest in digests:
             if not self.was_sent(digest):
                 self._notebook.put("evidence", digest, True)
 
 
 def of_file(path: Path) -> Entries:
-    """Return the entries that a file of an earlier release stands for; none where there is no such file.
+    """Read an earlier release's state file; empty if there is none.
 
-    Raises ConfigurationError when it is not one of ours.
+    Raises ConfigurationError if it is invalid.
     """
     if not path.exists():
         return {}

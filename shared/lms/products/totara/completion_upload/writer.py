@@ -1,9 +1,9 @@
-"""Driver ``totara-completion-upload``: completions and evidence as files for Totara's upload of completion records.
+"""Driver ``totara-completion-upload``: writes completions and evidence as files for Totara's upload form.
 
-The upload is a form: somebody, or a script of the site's, takes a file from the folder and submits it with the import
-action "certify if more recent", evidence files with "create evidence". Nothing answers, so what is written is
-"accepted"; the certification report tells later what became of it. As many files appear as there is work for; two dates
-of one person and certification never lie there at once, as the second counts from what the first has left.
+An administrator or a site script submits each file with the import action "certify if more recent", or "create
+evidence" for evidence files. There is no response, so written rows are "accepted"; the certification report shows the
+outcome later. Any number of files may be pending, but never two dates for one person and certification, because the
+second is calculated from the first.
 """
 
 from collections.abc import Awaitable, Callable, Sequence
@@ -33,7 +33,7 @@ PATTERN: Final = "esrbridge-*.csv"
 """Names of our files, of every kind and trust."""
 
 LATER_FILE: Final = "later-file"
-"""Of what has to wait: another date of the pair lies in the folder, or the file is full."""
+"""The code for a deferred row: another date for the same pair is pending, or the file is full."""
 
 ACCEPTED: Final = Answer("accepted")
 
@@ -59,12 +59,12 @@ class CompletionUpload:
         self._memory = memory or Memory()
 
     async def check(self) -> list[Finding]:
-        """Look whether the folder can be reached; what is chosen on the form cannot be seen from here."""
+        """Check that the folder is reachable. The options chosen on the form cannot be checked."""
         await self._slot.waiting(PATTERN)
         return []
 
     async def close(self) -> None:
-        """Nothing to let go of."""
+        """Do nothing: there are no connections."""
 
     async def record_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
         """Write completions to a file, one of each person and certification; others are unknown and wait."""
@@ -114,9 +114,9 @@ class CompletionUpload:
         return [_answer(row, done) for row in rows]
 
     async def _look(self) -> None:
-        """Forget the rows of files that are gone: they may be sent anew. Evidence is not, as that is remembered.
+        """Drop collected files from the state, so that their completions can be sent again. Evidence is not resent.
 
-        A file that was written down, and then the process died, has yet to appear.
+        Also publishes any file that was recorded just before the process died.
         """
         memory = self._memory
         await memory.keep()  # before anything appears
@@ -129,9 +129,9 @@ class CompletionUpload:
         await memory.keep()
 
     async def _place(self, kind: str, rows: Sequence[UploadRow]) -> None:
-        """Put a file into the folder: hidden, until it is written down what is in it.
+        """Deliver a file: stage it, record its contents, then publish it.
 
-        So whenever the process dies, the rows have either left and are known to have, or nobody has seen them.
+        Whenever the process dies, the rows are either sent and recorded, or were never visible.
         """
         memory, now = self._memory, self._clock.now()
         name = f"esrbridge-{kind}-{self._vpd}-{now:%Y%m%d-%H%M%S}-{memory.next_number():06d}.csv"

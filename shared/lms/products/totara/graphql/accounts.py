@@ -1,4 +1,4 @@
-"""Accounts as documents for Totara's API, and whether an answer shows them as they were sent."""
+"""Builds GraphQL documents for accounts, and verifies the responses against what was sent."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -28,12 +28,12 @@ UPDATE: Final = (
 
 
 def answer_of(reply: Reply) -> Answer:
-    """Return the answer for a document that failed."""
+    """Return the result for a failed document."""
     return Answer("unknown" if reply.undecided else "rejected", reply.code)
 
 
 def creation(account: Account, dates: SiteDates) -> Document:
-    """Return the document that makes an account. Totara makes up a password and sends it to the person."""
+    """Return the document that creates an account. Totara generates a password and sends it to the person."""
     given = {
         "idnumber": account.idnumber,
         "auth": account.auth,
@@ -45,10 +45,10 @@ def creation(account: Account, dates: SiteDates) -> Document:
 
 
 def change(account: Account, held: Candidate, dates: SiteDates) -> Document:
-    """Return the document that brings an account to these values.
+    """Return the document that updates an account to these values.
 
-    ``auth`` is left as it is: those of single sign-on cannot be set, and accounts that have one can be changed. Nor is
-    an account opened that somebody suspended.
+    ``auth`` is left unchanged: single sign-on methods cannot be set, but accounts that use one can be updated.
+    Suspended accounts stay suspended.
     """
     given: dict[str, Any] = {"custom_fields": _custom(account.fields, held.fields, dates)}
     if account.suspended:
@@ -74,7 +74,7 @@ def user_of(data: Mapping[str, Any] | None) -> Mapping[str, Any] | None:
 
 
 def kept(account: Account, user: Mapping[str, Any], shown: Candidate) -> Answer:
-    """Return whether a user is shown as sent. Addresses are hidden as a rule, so an absent one tells nothing."""
+    """Compare the returned user with what was sent. E-mail addresses are usually hidden, so a missing one passes."""
     pairs = (
         (account.idnumber, shown.idnumber),
         (account.username, shown.username),
@@ -107,7 +107,7 @@ def _names(account: Account) -> dict[str, Any]:
 
 
 def _custom(wanted: Sequence[ProfileField], held: Mapping[str, str], dates: SiteDates) -> list[dict[str, Any]]:
-    """Return profile fields as they are to be sent. One that holds nothing cannot be emptied: all would be refused."""
+    """Build the profile fields to send. Deleting an already empty field would fail the whole mutation."""
     return [
         {"shortname": one.name, "data": dates.sent(one.value) if one.kind == "date" else one.value}
         if one.value

@@ -1,4 +1,4 @@
-"""Whether a Totara site lets its API client work, and would keep what is sent."""
+"""Preflight checks that a Totara site's API client works and that the site would store what is sent."""
 
 from typing import Final
 
@@ -38,15 +38,15 @@ EMAILS_HIDDEN: Final = Finding(
 
 
 async def look(call: TotaraCall, *, by_email: bool) -> list[Finding]:
-    """Return what stands in the way. ``by_email``: people are to be found by their addresses.
+    """Return the problems to fix. ``by_email`` means that people are matched by e-mail address.
 
-    Raises LmsMisconfiguredError when we are not let in at all.
+    Raises LmsMisconfiguredError if access is denied.
     """
     status = await call.ask({"query": STATUS})
     if lacks(status.data or {}, {"totara_webapi_status": {"status": {}}}):
         raise LmsMisconfiguredError("the LMS does not answer a status query; is it Totara 17 or later?", "api-differs")
     findings = []
-    # A change of nobody, with nothing in it: it can only fail, and tells how failures are told.
+    # An empty update of a missing user can only fail, which shows how errors are reported.
     probe = await call.ask({"query": UPDATE, "variables": {"target": {"id": NOBODY}, "input": {}}})
     if probe.code == UNTOLD or probe.traced:
         findings.append(ERROR_LEVEL)

@@ -1,7 +1,7 @@
-"""Who has an account: Totara's API can be asked for pages of users only, so they are read once and kept.
+"""A cache of a site's accounts, because Totara's API can only list users page by page.
 
-Pages are walked by id. Walked by time of change they lose users who share a second across the edge of a page. Since
-ids grow, whoever is new stands on the last page; whoever is known stands on the page where they were found.
+Pages are ordered by id. Ordering by modification time loses users who share a timestamp across a page boundary. Because
+ids increase, new users are on the last page and known users stay on their page.
 """
 
 import time
@@ -21,7 +21,7 @@ PAGE: Final = 100
 SMALLEST_PAGE: Final = 5
 
 STALE_SECONDS: Final = 3600.0
-"""Age of the list at which it is read anew before people are looked for in it."""
+"""The age at which the cache is reloaded before a search."""
 
 USER: Final[Mapping[str, Any]] = {
     "id": {}, "idnumber": {}, "username": {}, "firstname": {}, "lastname": {}, "middlename": {}, "email": {},
@@ -36,7 +36,7 @@ QUERY: Final = (
 
 
 class Index:
-    """The accounts of a site. A walk that is interrupted goes on where it stood."""
+    """The cached accounts of a site. An interrupted scan resumes where it stopped."""
 
     def __init__(self, call: TotaraCall, zone: str, clock: Callable[[], float] = time.monotonic) -> None:
         self._call = call
@@ -50,11 +50,11 @@ class Index:
         self._whole_at: float | None = None
 
     def get(self, idnumber: str) -> Candidate | None:
-        """Return the account with this idnumber as it was last seen; upper and lower case are different there."""
+        """Return the cached account with this idnumber, which is case-sensitive."""
         return self._users.get(self._ids.get(idnumber, ""))
 
     def note(self, user: Mapping[str, Any]) -> Candidate:
-        """Keep a user as an answer shows them."""
+        """Cache a user from an API response."""
         candidate = read_user(user, user["custom_fields"], self._zone)
         self._drop(candidate.lms_id)
         self._users[candidate.lms_id] = candidate
@@ -70,8 +70,8 @@ class Index:
     async def know(
         self, idnumbers: Collection[str], emails: Collection[str] = (), *, doubtful: Collection[str]
     ) -> None:
-        """Look up those of whom nothing is known, or whose last outcome is not, before anything is sent."""
-        del emails  # whoever has one is in the list, if the site shows it
+        """Look up accounts that are not cached or whose last outcome is unknown, before sending."""
+        del emails  # the cache already has every address that the site shows
         for idnumber in idnumbers:
             if idnumber in doubtful and self.get(idnumber):
                 await self.look(idnumber)
@@ -79,7 +79,7 @@ class Index:
             await self._read_new()
 
     async def near(self, sought: Sequence[Sought]) -> list[list[Candidate]]:
-        """Return, for each person, accounts that share something, as they were within the last hour."""
+        """Return each person's matching accounts, from data at most an hour old."""
         await self._load()
         await self._read_new()
         return matches(sought, self._users.values())
@@ -92,7 +92,7 @@ class Index:
         await self._read_new()
 
     async def _read_new(self) -> None:
-        """Read who was added since; the whole list where it was never read."""
+        """Read the users added since the last scan, or all users the first time."""
         await self._walk()
         if self._whole_at is None:
             self._whole_at = self._clock()
@@ -106,7 +106,7 @@ class Index:
         place = bisect_right(self._last_ids, int(known.lms_id) - 1)
         cursor = self._cursors[min(place, len(self._cursors) - 1)]
         self._drop(known.lms_id)
-        while True:  # once, but for pages that have become smaller since
+        while True:  # one iteration, unless the page size has been reduced since
             page = await self._page(cursor)
             for user in page["items"]:
                 self.note(user)
@@ -141,13 +141,13 @@ class Index:
             }
             reply = await self._call.ask({"query": QUERY, "variables": {"query": query}})
             if reply.code == TOO_COMPLEX and self._limit > SMALLEST_PAGE:
-                self._limit = max(SMALLEST_PAGE, self._limit // 2)  # many profile fields make a page dear
+                self._limit = max(SMALLEST_PAGE, self._limit // 2)  # many profile fields make a page expensive
                 continue
             return listed(reply.data, reply.code)
 
 
 def read_user(user: Mapping[str, Any], custom: Sequence[Mapping[str, Any]] | None, zone: ZoneInfo) -> Candidate:
-    """Return a user as an answer shows them."""
+    """Convert a user in an API response to a ``Candidate``."""
     return Candidate(
         lms_id=str(user["id"]),
         idnumber=user["idnumber"] or "",
@@ -162,7 +162,7 @@ def read_user(user: Mapping[str, Any], custom: Sequence[Mapping[str, Any]] | Non
 
 
 def listed(data: Mapping[str, Any] | None, code: str) -> Mapping[str, Any]:
-    """Return a page of users. Raises LmsMisconfiguredError when the site does not tell what was asked for."""
+    """Return a page of users. Raises LmsMisconfiguredError if the site withholds the requested data."""
     if data is None or code:
         if code in ("schema-differs", "refused", "not-found"):
             raise LmsMisconfiguredError("the LMS does not list its users for the service account", "users-hidden")

@@ -31,20 +31,20 @@ DELETE: Final = (
 )
 
 Jobs = dict[int, JobAssignment]
-"""Those of a batch that go on, by their place in it."""
+"""The jobs still to process, by their index in the batch."""
 
 
 class JobsByApi:
-    """Puts and removes job assignments. Days are sent as seconds, lest the service account's time zone matter."""
+    """Writes and removes job assignments. Dates are sent as timestamps, independent of the account's time zone."""
 
     def __init__(self, call: TotaraCall, zone: str) -> None:
         self._call = call
         self._zone = ZoneInfo(zone)
 
     async def put(self, jobs: Sequence[JobAssignment]) -> list[Answer]:
-        """Change those that are there, create the others without their managers, then say the managers.
+        """Update existing jobs, create the others without managers, then set the managers.
 
-        So it does not matter who of a batch manages whom, not even in a circle.
+        Management relationships within a batch therefore do not matter, even if they form a cycle.
         """
         answers: dict[int, Answer] = {}
         wanted: Jobs = {}
@@ -72,7 +72,7 @@ class JobsByApi:
         ]
 
     async def _change(self, wanted: Jobs, answers: dict[int, Answer]) -> tuple[Jobs, Jobs]:
-        """Return those that are not there, and those whose manager is not."""
+        """Update jobs. Return those that do not exist, and those whose manager does not."""
         missing: Jobs = {}
         unmanaged: Jobs = {}
         for place, reply in (await self._send(wanted, self._changing)).items():
@@ -86,13 +86,13 @@ class JobsByApi:
         return missing, unmanaged
 
     async def _create(self, missing: Jobs, answers: dict[int, Answer]) -> Jobs:
-        """Return those that were created and have a manager yet to be said."""
+        """Create jobs. Return those that still need their manager set."""
         managed: Jobs = {}
         for place, reply in (await self._send(missing, self._creating)).items():
             answer = self._seen(missing[place], reply, managed=False)
             if reply.code == NOT_FOUND:
                 answer = Answer("rejected", "unknown-account")
-            elif reply.code == "job-taken":  # it is there, and was not found a moment ago
+            elif reply.code == "job-taken":  # it exists, although the update did not find it
                 answer = Answer("rejected", "job-refused")
             answers[place] = answer
             if answer.status == "applied" and missing[place].manager:

@@ -1,4 +1,4 @@
-"""Looks for people among the accounts of a site, by what an account shows."""
+"""Matches people to a site's accounts by the accounts' visible fields."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
@@ -9,13 +9,13 @@ from shared.lms.writer_port import Candidate, Sought
 Found = defaultdict[str, list[Candidate]]
 
 LEAST: Final = 3
-"""Shortest value of a profile field people are found by: ``1`` of a checkbox is nobody's number."""
+"""The shortest profile field value to match on, so that a checkbox's ``1`` is not taken for a number."""
 
 
 def matches(sought: Sequence[Sought], accounts: Iterable[Candidate]) -> list[list[Candidate]]:
-    """Return, for each person, accounts that share a key, an address, a number, or last name and birth date.
+    """Return each person's accounts that share a key, e-mail address, number, or last name and birth date.
 
-    Upper and lower case are alike here, other than to the site; so are blanks within numbers.
+    Unlike the site, this ignores letter case and spaces within numbers.
     """
     by_key: Found = defaultdict(list)
     by_value: Found = defaultdict(list)

@@ -1,4 +1,4 @@
-"""Who has an account, asked of ESR Bridge's plugin: exactly those who matter, addresses and all."""
+"""Looks up specific accounts, including their e-mail addresses, through ESR Bridge's plugin."""
 
 from collections.abc import Collection, Mapping, Sequence
 from datetime import UTC, date, datetime, time
@@ -12,11 +12,11 @@ from shared.lms.products.totara.plugin_client import Plugin
 from shared.lms.writer_port import Candidate, Sought
 
 AT_ONCE: Final = 100
-"""People in one question."""
+"""People per request."""
 
 
 class ExactIndex:
-    """The accounts of a site that were asked for, as they were then; takes the place of ``Index``."""
+    """Caches the accounts that were requested from the plugin. A drop-in replacement for ``AccountCache``."""
 
     def __init__(self, plugin: Plugin, link: LinkSettings, zone: str) -> None:
         self._plugin = plugin
@@ -29,7 +29,7 @@ class ExactIndex:
         return next((one for one in self._users.values() if one.idnumber == idnumber), None)
 
     def note(self, user: Mapping[str, Any]) -> Candidate:
-        """Keep a user as an answer of the API shows them; it hides addresses that are known."""
+        """Cache a user from an API response, which may hide the e-mail address."""
         shown = read_user(user, user["custom_fields"], self._zone)
         self._users[shown.lms_id] = shown
         return shown
@@ -42,7 +42,7 @@ class ExactIndex:
     async def know(
         self, idnumbers: Collection[str], emails: Collection[str] = (), *, doubtful: Collection[str]
     ) -> None:
-        """Ask for accounts anew, and forget the others."""
+        """Replace the cache with fresh copies of these accounts."""
         del doubtful
         self._users = {}
         keys, addresses = sorted(set(idnumbers)), sorted(set(emails))

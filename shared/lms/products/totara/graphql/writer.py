@@ -1,7 +1,7 @@
 """Driver ``totara-graphql``: accounts and job assignments through Totara's external API (17 and later).
 
-One mutation a document: of a document of several, the first failure hides that those before it were done. Documents go
-in lists, each of which is answered by itself. Organisations and positions the API cannot write.
+Each document has one mutation, because with several, the first failure hides the earlier successes. Documents are sent
+in batches and get individual results. The API cannot write organisations or positions.
 """
 
 from collections.abc import Callable, Sequence
@@ -39,10 +39,10 @@ PROTECTED: Final = ("1", "2")
 
 
 class TotaraGraphql:
-    """Implements ``Accounts`` and ``Jobs``. ``secret`` gives the API client's secret whenever a token is needed.
+    """Implements ``Accounts`` and ``Jobs``. ``secret`` reads the API client's secret whenever a token is needed.
 
-    ``plugin``: ESR Bridge's own, where the site has it; it tells exactly who has an account. ``link``: how people are
-    found.
+    ``plugin`` is ESR Bridge's plugin, if installed, which allows exact account lookups. ``link`` configures how people
+    are matched to accounts.
     """
 
     settling: float
@@ -66,7 +66,7 @@ class TotaraGraphql:
         self._by_email = link.by == "email" and plugin is None
 
     async def check(self) -> list[Finding]:
-        """Look whether the client may work and the site keeps what is sent."""
+        """Check that the API client works and that the site stores what is sent."""
         return await checks.look(self._call, by_email=self._by_email)
 
     async def close(self) -> None:
@@ -76,11 +76,11 @@ class TotaraGraphql:
             await self._plugin.close()
 
     async def ensure_account(self, accounts: Sequence[Account]) -> list[Answer]:
-        """Create accounts, or bring those that are there to these values."""
+        """Create or update accounts."""
         return await self._writes.put(accounts, create=True)
 
     async def update_account(self, accounts: Sequence[Account]) -> list[Answer]:
-        """Change accounts that are there."""
+        """Update existing accounts."""
         return await self._writes.put(accounts, create=False)
 
     async def suspend(self, idnumbers: Sequence[str]) -> list[Answer]:
@@ -88,7 +88,7 @@ class TotaraGraphql:
         return await self._writes.set_suspended(idnumbers, suspended=True)
 
     async def reactivate(self, idnumbers: Sequence[str]) -> list[Answer]:
-        """Open accounts again."""
+        """Reactivate accounts."""
         return await self._writes.set_suspended(idnumbers, suspended=False)
 
     async def find_account(self, idnumber: str) -> Candidate | None:
@@ -96,7 +96,7 @@ class TotaraGraphql:
         return await self._index.look(idnumber)
 
     async def candidates(self, sought: Sequence[Sought]) -> list[list[Candidate]]:
-        """Return, for each person, accounts that share something with what is known of them."""
+        """Return, for each person, the accounts that match any of their search criteria."""
         found = await self._index.near(sought)
         return [[one for one in several if one.lms_id not in PROTECTED] for several in found]
 

@@ -1,5 +1,6 @@
-"""Writes accounts through Totara's API: who seems new is created, who is there is changed, and what is in doubt is
-looked up before it is tried again.
+"""Creates and updates accounts through Totara's API.
+
+An account with an unknown outcome is looked up before it is retried.
 """
 
 from collections.abc import Callable, Sequence
@@ -26,7 +27,7 @@ from shared.lms.products.totara.rules import account_fault, tidy_account
 from shared.lms.writer_port import Account, Answer, Candidate, ProfileField
 
 ROUNDS: Final = 3
-"""How often one account is tried in a call: it may turn out to be there, or gone, or a date to be another day."""
+"""Attempts per account in one call. A retry follows if it unexpectedly exists, is missing, or a date shifted."""
 
 NO_ACCOUNT: Final = Answer("rejected", "unknown-account")
 
@@ -37,7 +38,7 @@ Answers = dict[int, Answer]
 
 
 class AccountWrites:
-    """Writes to one site; ``index`` is what is known of it."""
+    """Writes accounts to one site. ``index`` caches the site's accounts."""
 
     def __init__(self, call: TotaraCall, index: Index | ExactIndex) -> None:
         self._call = call
@@ -46,7 +47,7 @@ class AccountWrites:
         self._doubtful: set[str] = set()
 
     async def put(self, accounts: Sequence[Account], *, create: bool) -> list[Answer]:
-        """Bring accounts to these values, creating those that are not there if that is asked for."""
+        """Update accounts, and create the missing ones if ``create`` is set."""
         answers: Answers = {}
         wanted = _sound(accounts, answers)
         await self._know([one.idnumber for one in wanted.values()], [one.email for one in wanted.values()])
@@ -57,7 +58,7 @@ class AccountWrites:
         return [answers[place] for place in range(len(accounts))]
 
     async def set_suspended(self, idnumbers: Sequence[str], *, suspended: bool) -> list[Answer]:
-        """Suspend accounts or open them."""
+        """Suspend or reactivate accounts."""
         await self._know(idnumbers)
         answers: Answers = {}
         documents: dict[int, Document] = {}
@@ -70,7 +71,7 @@ class AccountWrites:
         replies = await self._call.mutate(list(documents.values()))
         for place, reply in zip(documents, replies, strict=True):
             answer = self._noted(reply, lambda shown: shown.suspended == suspended)
-            if reply.code == NOT_FOUND:  # it was there a moment ago: looked for again before the next attempt
+            if reply.code == NOT_FOUND:  # the cache was stale; it is refreshed before the next attempt
                 answer = Answer("unknown", NOT_FOUND)
             answers[place] = self._remembered(idnumbers[place], answer)
         return [answers[place] for place in range(len(idnumbers))]
@@ -83,7 +84,7 @@ class AccountWrites:
         return self._noted(reply, lambda shown: shown.idnumber == idnumber)
 
     async def _round(self, wanted: Wanted, answers: Answers, *, create: bool) -> Wanted:
-        """Send each account once; return those that are to be tried again, as what we knew of them was wrong."""
+        """Send each account once. Return those to retry because our cached state was wrong."""
         documents: dict[int, Document] = {}
         for place, account in wanted.items():
             held = self._index.get(account.idnumber)
@@ -142,7 +143,7 @@ class AccountWrites:
 
 
 def _sound(accounts: Sequence[Account], answers: Answers) -> Wanted:
-    """Return the accounts Totara can hold, by place; answer for the others."""
+    """Return the valid accounts by index, and record rejections for the others."""
     wanted: Wanted = {}
     emails: dict[str, str] = {}
     for place, account in enumerate(map(tidy_account, accounts)):

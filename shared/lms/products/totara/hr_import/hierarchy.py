@@ -22,7 +22,7 @@ class HierarchyFiles:
         self._frameworks = {"org": settings.organisation_framework, "pos": settings.position_framework}
 
     async def put(self, items: Sequence[HierarchyItem]) -> list[Answer]:
-        """Write what can be written. Raises LmsBusyError, and writes nothing, while one of the files waits."""
+        """Write the valid items. Raises LmsBusyError, and writes nothing, while either file is pending."""
         answers: dict[tuple[str, str], Answer] = {}
         files = {element: self._planned(element, items, answers) for element in _ELEMENTS.values()}
         for element, made in files.items():

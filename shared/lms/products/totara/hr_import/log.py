@@ -1,7 +1,7 @@
-"""Reads the HR Import log, the only place where HR Import says what it did.
+"""Parses the HR Import log, the only source of HR Import's results.
 
-The report has to have the columns id, element, log type, action, info and run ID. Whether a run went well as a whole
-tells nothing: a run "with problems" has applied the good rows, and one without has skipped rows too.
+The report must have the columns id, element, log type, action, info and run ID. A run's overall status is no guide: a
+run "with problems" has applied the valid rows, and one without can still skip rows.
 """
 
 import csv
@@ -67,7 +67,7 @@ _JOB: Final = tuple(
 _ITEM: Final = re.compile(r"^(created|updated) (org|pos) (?P<key>.+)$")
 _ABORTED: Final = re.compile(r"^(sanity check failed, aborting|could not import all records)")
 _IDLE: Final = "No file to import"
-"""What a run says where there was nothing for it: an error for users, a warning for everything else."""
+"""Logged when a run has no file: an error for users, a warning for other elements."""
 
 _SKIPPED: Final = re.compile(r"Skipped (user|job assignment) '?(?P<key>[^' ]+)")
 
@@ -86,20 +86,20 @@ class Line:
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """What one run said of one element."""
+    """The log lines of one run for one element."""
 
     element: str
     lines: Sequence[Line]
 
     @property
     def ended(self) -> bool:
-        """Whether it came to its end, or could not begin."""
+        """Whether the run finished or could not start."""
         ends = ("HR Import finished", _IDLE)
         return any(line.info.startswith(ends) or line.action == "unknown" for line in self.lines)
 
     @property
     def idle(self) -> bool:
-        """Whether there was no file, and nothing of ours."""
+        """Whether the run found no file to import."""
         return any(line.info.startswith(_IDLE) for line in self.lines)
 
 
@@ -121,20 +121,20 @@ def read_log(content: bytes) -> list[Line]:
 
 
 def runs(lines: Sequence[Line], after: int) -> Iterator[Run]:
-    """Yield the runs that have ended, in order, of the lines after an id; none behind one that still goes on."""
+    """Yield the finished runs after a log id, in order, stopping at the first that is still running."""
     new = [line for line in lines if line.id > after]
     grouped = [Run(key[1], list(group)) for key, group in groupby(new, key=lambda line: (line.run, line.element))]
     for place, run in enumerate(grouped):
-        broken = any(other.element == run.element for other in grouped[place + 1 :])  # a later one began anew
+        broken = any(other.element == run.element for other in grouped[place + 1 :])  # a later run has started
         if not (run.ended or broken):
             return
         yield run
 
 
 def outcomes(run: Run, sent: Sequence[Sent]) -> dict[str, Answer] | None:
-    """Return what became of each row of a file, by its key; None when the run was of another file.
+    """Return the result of each row of a file by key, or None if the run imported another file.
 
-    Of rows that change nothing there is no line, and of some that are refused neither.
+    Unchanged rows have no log line, and nor do some rejected ones.
     """
     whole = _whole_file(run)
     if whole:
@@ -156,7 +156,7 @@ def _whole_file(run: Run) -> str:
 
 
 def _said(run: Run) -> dict[str, Answer]:
-    """A refusal or a lost value outweighs "created": both can be said of one row."""
+    """Return the logged results by key. A rejection or lost value overrides "created" for the same row."""
     answers: dict[str, Answer] = {}
     for line in run.lines:
         key, code = _read(run.element, line)
@@ -166,7 +166,7 @@ def _said(run: Run) -> dict[str, Answer]:
 
 
 def _read(element: str, line: Line) -> tuple[str, str]:
-    """Return whom a line is about and the code of what went wrong; no key when it is about nobody we can tell."""
+    """Return a line's row key and error code. The key is empty if no row can be identified."""
     if element in ("org", "pos"):
         found = _ITEM.search(line.info)
         return (found["key"], "") if found else ("", "")

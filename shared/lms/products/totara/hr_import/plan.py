@@ -1,6 +1,6 @@
-"""Decides what of a batch can go into one file: HR Import checks a row against the others and against what is there.
+"""Plans which rows of a batch can share a file. HR Import checks each row against the others and the site.
 
-What has to wait for another row is answered as unknown, so that it is sent again once the file was imported.
+A row that depends on another gets the result "unknown", so that it is resent after the file is imported.
 """
 
 from collections.abc import Mapping, Sequence
@@ -14,22 +14,21 @@ LATER_MANAGER: Final = "manager-later"
 LATER_PARENT: Final = "parent-later"
 
 BETWEEN: Final = "no-mail.invalid"
-"""Where an address points that is only held while two people exchange theirs; it can never be delivered to."""
+"""The undeliverable domain of a temporary address used while two people swap e-mail addresses."""
 
 
 @dataclass(frozen=True, slots=True)
 class EmailPlan:
-    """Accounts by idnumber as they are to be sent now, and those that are to come again."""
+    """The accounts to send now by idnumber, and the idnumbers to resend later."""
 
     now: Mapping[str, Account]
     again: frozenset[str]
 
 
 def plan_emails(accounts: Mapping[str, Account], held: Mapping[str, str]) -> EmailPlan:
-    """Send nobody an address that somebody of the same file is still to give up: both rows would be skipped.
+    """Defer any account whose new e-mail address another row is giving up: both rows would be skipped.
 
-    ``held`` has the addresses people have there, as far as that is known. Where they wait for each other in a circle,
-    one of them gets an address in between.
+    ``current_emails`` has the known addresses in the LMS. In a cycle, one account gets a temporary address.
     """
     owner = {held[key].lower(): key for key in accounts if held.get(key)}
     waits: dict[str, str] = {}
@@ -44,7 +43,7 @@ def plan_emails(accounts: Mapping[str, Account], held: Mapping[str, str]) -> Ema
 
 
 def taken_twice(accounts: Mapping[str, Account]) -> dict[str, str]:
-    """Return who wants a name or an address that another of the same file wants: all of them would be skipped."""
+    """Return error codes for duplicate usernames and e-mail addresses, all of which HR Import would skip."""
     names: dict[str, str] = {}
     emails: dict[str, str] = {}
     taken: dict[str, str] = {}
@@ -65,7 +64,7 @@ class JobPlan:
 
 
 def plan_jobs(jobs: Mapping[str, JobAssignment]) -> JobPlan:
-    """Break circles of managers: two new rows that manage each other are both refused."""
+    """Break management cycles: two new rows that manage each other are both rejected."""
     waits = {key: job.manager_job for key, job in jobs.items() if job.manager_job in jobs and job.manager_job != key}
     unmanaged = {min(circle) for circle in _circles(waits)}
     for key in unmanaged:
@@ -83,9 +82,9 @@ class ItemPlan:
 
 
 def plan_items(items: Mapping[str, HierarchyItem], known: Mapping[str, bool]) -> ItemPlan:
-    """Leave out whoever's parent is neither in the file nor known: one such row and nothing of a file is imported.
+    """Omit items whose parent is neither in the file nor known: one such row fails the whole file.
 
-    ``known`` has those that were sent before, and whether they are there for certain.
+    ``known`` maps the items sent earlier to whether they are confirmed to exist.
     """
     refused: dict[str, str] = {}
     later: set[str] = set()
@@ -105,7 +104,7 @@ def plan_items(items: Mapping[str, HierarchyItem], known: Mapping[str, bool]) ->
 
 
 def _circles(waits: Mapping[str, str]) -> list[set[str]]:
-    """Return the circles among those who each wait for one other."""
+    """Return the cycles in a graph where each key depends on one other."""
     found: list[set[str]] = []
     settled: set[str] = set()
     for start in waits:
@@ -121,7 +120,7 @@ def _circles(waits: Mapping[str, str]) -> list[set[str]]:
 
 
 def _ordered(keys: Mapping[str, object], waits: Mapping[str, str]) -> list[str]:
-    """Return keys so that whoever is waited for comes first, where there is no circle."""
+    """Return the keys with dependencies first, except within cycles."""
     order: dict[str, None] = {}
     for start in keys:
         path: list[str] = []

@@ -88,7 +88,7 @@ def item_row(item: HierarchyItem, framework: str) -> Row:
 
 
 def manager_job_column(settings: HrImportSettings) -> str:
-    """Return the column of a manager's job assignment. Under its other name it would be ignored without a word."""
+    """Return the name of the manager's job column for this version. The other name is silently ignored."""
     return "managerjaidnumber" if settings.totara_version >= 13 else "managerjobassignmentidnumber"
 
 
@@ -109,7 +109,7 @@ def job_columns(settings: HrImportSettings) -> list[str]:
 
 
 def encodable(row: Mapping[str, str], settings: HrImportSettings) -> bool:
-    """Whether the source's encoding has all letters of a row; HR Import drops others without a word."""
+    """Whether a row fits the source's encoding. HR Import silently drops other characters."""
     try:
         "".join(row.values()).encode(settings.encoding)
     except UnicodeEncodeError:
@@ -118,7 +118,7 @@ def encodable(row: Mapping[str, str], settings: HrImportSettings) -> bool:
 
 
 def written(columns: Sequence[str], rows: Iterable[Mapping[str, str]], settings: HrImportSettings) -> bytes:
-    """Return a file; what a row does not say is empty."""
+    """Render a CSV file. Columns missing from a row are empty."""
     text = io.StringIO(newline="")
     writer = csv.writer(text, delimiter=settings.delimiter, lineterminator="\n")
     writer.writerow(columns)

@@ -1,7 +1,7 @@
-"""What the driver of HR Import has to remember: HR Import answers nothing, and a file may lie for a day.
+"""Persistent state of the HR Import driver, which gets no responses and whose files may wait for a day.
 
-Without a notebook that is kept, what became of files of an earlier process is never told, and parents of that time are
-not known. No names and no addresses are in it.
+Without it, the results of an earlier process's files are never reported and the parents it sent are unknown. It
+contains no names or e-mail addresses.
 """
 
 import hashlib
@@ -21,7 +21,7 @@ STARTED: Final = time.time()
 
 @dataclass(slots=True)
 class Sent:
-    """One row of a file that was placed. ``quiet``: when it changes nothing, nothing is logged of it."""
+    """One row of a delivered file. ``quiet`` means that it may change nothing and so not be logged."""
 
     key: str
     quiet: bool
@@ -29,7 +29,7 @@ class Sent:
 
 @dataclass(slots=True)
 class Heard:
-    """What the log said of one row, until somebody has written it down."""
+    """The logged result of one row, stored until it is acknowledged."""
 
     element: str
     key: str
@@ -38,30 +38,30 @@ class Heard:
 
 
 class Memory:
-    """Placed files whose outcome is not known, what the log said, and the last time of change of each row."""
+    """Delivered files with unknown outcomes, logged results, and each row's last modification time."""
 
     def __init__(self, notebook: Notebook | None = None) -> None:
         self._notebook = notebook or Notebook()
 
     @classmethod
     async def recall(cls, storage: Storage, former: Path) -> Self:
-        """Return what was kept; ``former``: the file that earlier releases kept it in.
+        """Load the stored state. ``legacy_path`` is the file that earlier releases used.
 
-        Raises ConfigurationError when that file is needed and is not one of ours.
+        Raises ConfigurationError if that file is needed and is invalid.
         """
         memory = cls(await Notebook.open(storage, lambda: of_file(former)))
         memory._know_users()
         return memory
 
     def _know_users(self) -> None:
-        """Take users for there who were sent under an earlier release, which did not note it, and not refused."""
+        """Mark users as existing if an earlier release, which did not track that, sent them without rejection."""
         if not self.items("user"):
             unheard = {one.key for file in self.sent("user") for one in file}
             for key in self._notebook.chapter("user").keys() - unheard:
                 self.note_item("user", key, there=True)
 
     async def keep(self) -> None:
-        """Write down what has changed."""
+        """Persist the changes."""
         await self._notebook.keep()
 
     @property
@@ -75,7 +75,7 @@ class Memory:
 
     @property
     def heard(self) -> list[Heard]:
-        """What the log said and nobody has written down yet."""
+        """The logged results that have not been acknowledged."""
         return [Heard(*one) for one in self._of_log("heard", [])]
 
     @heard.setter
@@ -84,11 +84,11 @@ class Memory:
 
     @property
     def deletes(self) -> bool:
-        """Whether the log told of a user who was deleted. Whoever starts the process anew has mended that."""
+        """Whether the log reported a deleted user. A restart is taken to mean that the setting was fixed."""
         return float(self._of_log("deleted_at", 0)) > STARTED
 
     def note_deletion(self) -> None:
-        """The log tells of a user who was deleted."""
+        """Record that the log reported a deleted user."""
         self._notebook.put("log", "deleted_at", time.time())
 
     def sent(self, element: str) -> list[list[Sent]]:
@@ -100,11 +100,11 @@ class Memory:
         self._notebook.put("sent", element, [[astuple(row) for row in file] for file in files])
 
     def items(self, element: str) -> Mapping[str, bool]:
-        """Return the organisations, positions or users that were sent, and whether they are known to be there."""
+        """Return the organisations, positions or users that were sent, and whether each is known to exist."""
         return self._notebook.chapter(f"{element}-there")
 
     def note_item(self, element: str, key: str, *, there: bool) -> None:
-        """An organisation or a position was sent, or is known to be there like a user."""
+        """Record a sent organisation, position or user, and whether it is known to exist."""
         self._notebook.put(f"{element}-there", key, there)
 
     def drop_item(self, element: str, key: str) -> None:
@@ -112,11 +112,10 @@ class Memory:
         self._notebook.drop(f"{element}-there", key)
 
     def modified(self, element: str, key: str, cells: Sequence[str], now: int) -> tuple[int, bool]:
-        """Return the time of change for a row, and whether the very row was sent before.
+        """Return a row's modification time, and whether the identical row was sent before.
 
-        HR Import passes a row over whose time is the one it holds. So a row that comes again has the time it had, and
-        what somebody changed in the LMS since, such as a suspension, is not undone by a mere repetition; every other
-        row has a later one.
+        HR Import skips a row whose time equals the stored one. A repeated row therefore keeps its time, so that it does
+        not undo a later change in the LMS, such as a suspension. Every other row gets a later time.
         """
         text = hashlib.sha256("\x1f".join(cells).encode()).hexdigest()[:32]
         before = self._notebook.chapter(element).get(key)
@@ -128,7 +127,7 @@ class Memory:
         return latest, False
 
     def drop_row(self, element: str, key: str) -> None:
-        """The LMS does not hold a row: it goes with a new time."""
+        """Forget a row that the LMS rejected, so that it is resent with a new time."""
         self._notebook.drop(element, key)
 
     def _of_log(self, name: str, otherwise: Any) -> Any:  # noqa: ANN401 - JSON
@@ -136,9 +135,9 @@ class Memory:
 
 
 def of_file(path: Path) -> Entries:
-    """Return the entries that a file of an earlier release stands for; none where there is no such file.
+    """Read an earlier release's state file; empty if there is none.
 
-    Raises ConfigurationError when it is not one of ours.
+    Raises ConfigurationError if it is invalid.
     """
     if not path.exists():
         return {}

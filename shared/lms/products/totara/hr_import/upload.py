@@ -1,4 +1,4 @@
-"""Places files for HR Import, remembers what was in them, and finds out from the log what became of it."""
+"""Delivers files for HR Import, records their rows, and reads their results from the log."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final, Literal
@@ -29,7 +29,7 @@ DELETES: Final = Finding(
 
 
 class Shipper:
-    """One folder and one log."""
+    """Delivers files to one drop folder and follows its log."""
 
     def __init__(self, slot: FileSlot, settings: HrImportSettings, clock: Clock, memory: Memory) -> None:
         self._slot = slot
@@ -43,13 +43,13 @@ class Shipper:
         return self._memory.items(element)
 
     async def check(self) -> list[Finding]:
-        """Look at the folder and read the log."""
+        """Check the folder and read the log."""
         await self._slot.pending("user.csv")
         await self._listen()
         return [DELETES] if self._memory.deletes and self._settings.delete_mode == "suspend" else []
 
     async def news(self) -> list[News]:
-        """Read the log and return what is not noted yet."""
+        """Read the log and return the unacknowledged results."""
         await self._listen()
         heard = self._memory.heard
         self._returned = len(heard)
@@ -60,7 +60,7 @@ class Shipper:
         ]
 
     async def noted(self) -> None:
-        """Forget what was returned last."""
+        """Discard the results that were returned last."""
         if not self._returned:
             return
         self._memory.heard = self._memory.heard[self._returned :]
@@ -68,12 +68,12 @@ class Shipper:
         await self._memory.keep()
 
     async def users(self, wanted: Iterable[Row], *, forced: bool = False, unheard: Collection[str] = ()) -> None:
-        """Place ``user.csv``; no rows, no file. Of those ``unheard`` of, no news comes: they are to be sent again."""
+        """Deliver ``user.csv`` unless it is empty. ``untracked`` rows get no results, because they will be resent."""
         made = list(wanted)
         await self.place("user", rows.user_columns(made, self._settings), made, forced=forced, unheard=unheard)
 
     async def jobs(self, wanted: Iterable[Row], *, unheard: Collection[str] = ()) -> None:
-        """Place ``jobassignment.csv``; no rows, no file."""
+        """Deliver ``jobassignment.csv`` unless it is empty."""
         await self.place("jobassignment", rows.job_columns(self._settings), list(wanted), unheard=unheard)
 
     async def free(self, element: str) -> None:
@@ -90,11 +90,11 @@ class Shipper:
         forced: bool = False,
         unheard: Collection[str] = (),
     ) -> None:
-        """Place a file. Raises LmsBusyError while one of its kind waits to be imported."""
+        """Deliver a file. Raises LmsBusyError while one of its kind is pending."""
         if not wanted:
             return
         await self.free(element)
-        await self._listen()  # what is in the log by now is not of this file
+        await self._listen()  # anything already in the log is not about this file
         now = int(self._clock.now().timestamp())
         sent: list[Sent] = []
         made: list[Row] = []
@@ -106,7 +106,7 @@ class Shipper:
                 sent.append(Sent(row["idnumber"], quiet=row["deleted"] == "1" or (repeated and not forced)))
         waiting = self._memory.sent(element)
         self._memory.note_sent(element, [*waiting, sent] if sent else waiting)
-        await self._memory.keep()  # before: of a file that nobody remembers nothing would ever be heard
+        await self._memory.keep()  # persist first: an unrecorded file would never get results
         try:
             await self._slot.place(f"{element}.csv", rows.written(columns, made, self._settings))
         except BridgeError:
@@ -138,7 +138,7 @@ class Shipper:
             known = log.outcomes(run, sent)
             if known is None:
                 continue
-            # Files go one after the other: one before it was never placed.
+            # Files are imported in order, so any earlier one was never delivered.
             self._memory.note_sent(run.element, waiting[place + 1 :])
             for key, answer in known.items():
                 self._note(run.element, key, answer)

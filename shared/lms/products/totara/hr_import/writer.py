@@ -1,8 +1,8 @@
-"""Driver ``totara-hr-import``: accounts, job assignments, organisations and positions as files for Totara's HR Import.
+"""Driver ``totara-hr-import``: accounts, job assignments and hierarchies as files for Totara's HR Import.
 
-Nothing answers there, so what is written is "accepted", and the import's log tells later what became of it. One file
-of each kind may lie in the folder: while it does, the next batch of that kind waits (LmsBusyError). Files hold changes
-only, and always say of each row whether it is deleted: never is a file taken for a list of everybody.
+There is no response, so written rows are "accepted" and the import log gives their results later. Only one file of each
+kind may be pending; the next batch of that kind waits (LmsBusyError). Files contain only changes and always set each
+row's deleted flag, so a file is never treated as a full list.
 """
 
 from collections.abc import Awaitable, Callable, Iterable, Sequence
@@ -47,8 +47,8 @@ Held = Callable[[str], Awaitable[Account | None]]
 class HrImport:
     """Implements ``Accounts`` and ``Jobs``.
 
-    ``memory``: what has to outlive the process. ``held`` returns an account as it was last sent: opening an account,
-    and suspending it where column ``suspended`` does that, takes a whole row.
+    ``state`` outlives the process. ``get_account`` returns an account as it was last sent: reactivating needs a whole
+    row, as does suspending through the column ``suspended``.
     """
 
     settling: float = SETTLING
@@ -69,11 +69,11 @@ class HrImport:
         self._accounts: dict[str, Account] = {}
 
     async def check(self) -> list[Finding]:
-        """Look whether the folder can be reached, and whether the site does with rows what we expect."""
+        """Check that the folder is reachable and that the site handles rows as expected."""
         return await self._ship.check()
 
     async def news(self) -> list[News]:
-        """Return what the log says of rows, the same again until it is noted."""
+        """Return the logged results, repeating them until they are acknowledged."""
         return await self._ship.news()
 
     async def noted(self) -> None:
@@ -81,7 +81,7 @@ class HrImport:
         await self._ship.noted()
 
     async def close(self) -> None:
-        """Nothing to let go of."""
+        """Do nothing: there are no connections."""
 
     async def ensure_account(self, accounts: Sequence[Account]) -> list[Answer]:
         """Write rows that create accounts or bring them to these values."""
@@ -100,16 +100,16 @@ class HrImport:
         return await self._whole(idnumbers, suspended=True)
 
     async def reactivate(self, idnumbers: Sequence[str]) -> list[Answer]:
-        """Write rows that open accounts, whatever time of change the LMS holds for them."""
+        """Write rows that reactivate accounts, regardless of the modification time in the LMS."""
         return await self._whole(idnumbers, suspended=False)
 
     async def find_account(self, idnumber: str) -> Candidate | None:
-        """Return None: a folder cannot be asked."""
+        """Return None: a folder cannot be queried."""
         del idnumber
         return None
 
     async def candidates(self, sought: Sequence[Sought]) -> list[list[Candidate]]:
-        """Return nobody: a folder cannot be asked."""
+        """Return no candidates: a folder cannot be queried."""
         return [[] for _ in sought]
 
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> Answer:
