@@ -7,7 +7,7 @@ from datetime import date, datetime
 from pathlib import Path
 
 from esrbridge.embedded import open_bridge
-from esrbridge.reports.report import collect
+from esrbridge.reports.report import collect_report
 from esrbridge.simulation import write_simulation
 from shared.clock import FixedClock
 from shared.config import load_config
@@ -22,7 +22,7 @@ async def run(folder: Path) -> None:
         start = time.perf_counter()
         await bridge.until_idle()
         taken = time.perf_counter() - start
-        report = await collect(bridge)
+        report = await collect_report(bridge)
     (file,) = report["trusts"]["901"]["files"]
     if sum(file["accounted"].values()) != file["records"]:
         raise SystemExit("the file does not add up")

@@ -18,7 +18,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 from esrbridge.local import postgres
 from shared.db import migrate as migrating
 from shared.db.engine import make_engine
-from shared.db.releases import SERVICES, newest
+from shared.db.releases import SERVICES, get_head_revision
 
 FACTS = int(os.environ.get("ESRBRIDGE_BENCH_FACTS", "5000000"))
 PASSWORDS = dict.fromkeys(SERVICES, "bench")
@@ -78,8 +78,8 @@ async def measure(engine: AsyncEngine, what: str, work: Awaitable[object]) -> No
 
 
 def with_one_migration_more(folder: Path) -> None:
-    (folder / "9999_facts_by_file.py").write_text(_MIGRATION.format(newest=newest("people")))
-    inner = migrating.config_for
+    (folder / "9999_facts_by_file.py").write_text(_MIGRATION.format(newest=get_head_revision("people")))
+    inner = migrating.build_alembic_config
 
     def config_for(service, connection=None):  # noqa: ANN001, ANN202
         config = inner(service, connection)
@@ -87,7 +87,7 @@ def with_one_migration_more(folder: Path) -> None:
         config.set_main_option("version_locations", f"{own}:{folder}")
         return config
 
-    migrating.config_for = config_for
+    migrating.build_alembic_config = config_for
 
 
 async def later(report: AsyncConnection) -> None:

@@ -66,10 +66,10 @@ async def night(folder: Path, *, plugin: bool) -> tuple[int, float]:
     began = time.perf_counter()
     for first in range(0, len(accounts), BATCH):
         answers = await driver.ensure_account(accounts[first : first + BATCH])
-        assert all(answer.taken for answer in answers)
+        assert all(answer.is_successful for answer in answers)
     for first in range(0, len(learnt), BATCH):
         answers = await driver.record_completion(learnt[first : first + BATCH])
-        assert all(answer.taken for answer in answers)
+        assert all(answer.is_successful for answer in answers)
     took = time.perf_counter() - began
     await driver.close()
     return len(site.calls), took

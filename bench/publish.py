@@ -31,12 +31,12 @@ from services.ingest import main as ingest
 from services.ingest.splitting import files as splitter
 from shared.clock import FixedClock
 from shared.config import BridgeConfig, TrustConfig
-from shared.db.engine import Reader, make_engine
+from shared.db.engine import TrustReader, make_engine
 from shared.db.migrate import migrate
 from shared.db.releases import SERVICES
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.broker import Broker
-from shared.messaging.frames import Frames
+from shared.messaging.frames import FrameEncoder
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.rabbitmq import RabbitBroker
@@ -105,7 +105,7 @@ async def prepared(folder: Path) -> AsyncIterator[tuple[Bench, list[Message]]]:
     esr.populate(PEOPLE, DAY)
     esr.write_full(folder / VPD / "from-esr", DAY)
     topology = Topology(queue_length=FOREVER)
-    splitter.IN_FLIGHT = splitter.AMONG_OTHERS = FOREVER  # type: ignore[misc]
+    splitter.MAX_IN_FLIGHT = splitter.MAX_IN_FLIGHT_SHARED = FOREVER  # type: ignore[misc]
     with postgres(folder / "postgres", prefer_wheel=True) as database, rabbitmq(folder / "rabbitmq") as server:
         engine = make_engine(database.url, name="bench")
         await migrate(engine, dict.fromkeys(SERVICES, "bench"))
@@ -126,17 +126,17 @@ async def prepared(folder: Path) -> AsyncIterator[tuple[Bench, list[Message]]]:
 
 def _component(engine: AsyncEngine, broker: Broker, folder: Path) -> Component:
     clock = FixedClock(datetime(2026, 3, 2, 6))
-    work = Work("ingest", engine, broker, clock)
+    work = UnitOfWorkFactory("ingest", engine, broker, clock)
     config = BridgeConfig(trusts=(TrustConfig(vpd=VPD),))
     return ingest.build(
-        Context(config, work, broker, clock, Reader(engine, "ingest"), folder, folder / "archive", embedded=True)
+        Context(config, work, broker, clock, TrustReader(engine, "ingest"), folder, folder / "archive", embedded=True)
     )
 
 
 async def measure(bench: Bench, messages: list[Message]) -> None:
-    frames = Frames(1, 131_072, lambda *_: True)
+    frames = FrameEncoder(1, 131_072, lambda *_: True)
     windows = [messages[start : start + WINDOW] for start in range(0, len(messages), WINDOW)]
-    shaped = [b"".join(map(frames.of, window)) for window in windows]
+    shaped = [b"".join(map(frames.encode, window)) for window in windows]
     plain = [plain_message("", "raw", b"x" * 300) * len(window) for window in windows]
     sizes = [len(window) for window in windows]
 

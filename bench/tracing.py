@@ -41,11 +41,11 @@ async def seconds(folder: Path, share: float) -> float:
     write_simulation(folder, trusts=1, people=PEOPLE, days=0, seed=1, start=date(2026, 3, 2))
     clock = FixedClock(datetime.fromisoformat("2026-03-02T06:00"))
     async with open_bridge(load_config(folder / "bridge.yaml"), folder, clock) as bridge:
-        TRACER.begin("bench", share)
+        TRACER.start("bench", share)
         began = time.process_time()
         await bridge.until_idle()
         taken = time.process_time() - began
-        TRACER.end()
+        TRACER.stop()
     return taken
 
 

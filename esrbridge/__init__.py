@@ -17,11 +17,11 @@ def look_here_first() -> None:
     For programs that import them and share their environment with a package of such a name.
     """
     installed = _HERE / "_packages"
-    place = str(installed if installed.is_dir() else _HERE.parent)
-    sys.path[:] = [place, *(one for one in sys.path if one != place)]
+    packages_path = str(installed if installed.is_dir() else _HERE.parent)
+    sys.path[:] = [packages_path, *(entry for entry in sys.path if entry != packages_path)]
 
 
-def _is_ours() -> bool:
+def _is_esrbridge_process() -> bool:
     """Whether this process was started as ``esrbridge``, or as ``python -m esrbridge...``."""
     if sys.argv[0] == "-m":  # so it is while Python looks for the module
         module = sys.orig_argv[sys.orig_argv.index("-m") + 1] if "-m" in sys.orig_argv else ""
@@ -29,5 +29,5 @@ def _is_ours() -> bool:
     return Path(sys.argv[0]).stem == "esrbridge"
 
 
-if _is_ours():
+if _is_esrbridge_process():
     look_here_first()

@@ -43,16 +43,16 @@ GROUPS: Final = {
 """The module of each command group."""
 
 
-class Lazy(Mapping[str, Any]):
+class LazyCommands(Mapping[str, Any]):
     """The commands by name, imported on first use so that a service does not load every command's code."""
 
     def __init__(self) -> None:
-        self._read: dict[str, Any] = {}
+        self._loaded: dict[str, Any] = {}
 
     def __getitem__(self, name: str) -> Any:  # noqa: ANN401 - a command of the library within the library
-        if name not in self._read:
-            self._read[name] = _group(name) if name in GROUPS else _command(name)
-        return self._read[name]
+        if name not in self._loaded:
+            self._loaded[name] = _load_group(name) if name in GROUPS else _load_command(name)
+        return self._loaded[name]
 
     def __iter__(self) -> Iterator[str]:
         return iter((*COMMANDS, *GROUPS))
@@ -61,28 +61,28 @@ class Lazy(Mapping[str, Any]):
         return len(COMMANDS) + len(GROUPS)
 
 
-class Commands(TyperGroup):
+class LazyCommandGroup(TyperGroup):
     """The group of all commands."""
 
-    def __init__(self, **said: Any) -> None:  # noqa: ANN401 - whatever the library says
-        super().__init__(**said)
-        self.commands = Lazy()  # type: ignore[assignment]
+    def __init__(self, **kwargs: Any) -> None:  # noqa: ANN401 - whatever the library says
+        super().__init__(**kwargs)
+        self.commands = LazyCommands()  # type: ignore[assignment]
 
 
-def _command(name: str) -> object:
+def _load_command(name: str) -> object:
     function = getattr(importlib.import_module(f"esrbridge.commands.{COMMANDS[name]}"), name.replace("-", "_"))
-    alone = typer.Typer(add_completion=False)
-    alone.command(name)(function)
-    return get_command(alone)
+    single_command_app = typer.Typer(add_completion=False)
+    single_command_app.command(name)(function)
+    return get_command(single_command_app)
 
 
-def _group(name: str) -> object:
+def _load_group(name: str) -> object:
     group = get_group(importlib.import_module(f"esrbridge.commands.{GROUPS[name]}").app)
     group.name = name
     return group
 
 
-app = typer.Typer(cls=Commands, no_args_is_help=True, pretty_exceptions_enable=False)
+app = typer.Typer(cls=LazyCommandGroup, no_args_is_help=True, pretty_exceptions_enable=False)
 
 
 @app.callback()

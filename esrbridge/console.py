@@ -16,30 +16,30 @@ import uvicorn
 from rich.console import Console
 from starlette.types import ASGIApp
 
-from esrbridge.commands.options import failing
+from esrbridge.commands.options import exit_on_error
 from esrbridge.embedded import Bridge
 from esrbridge.local_client import create_local_client
 from esrbridge.once import CONFIG, clock_at, with_bridge
-from services.console.notices.desk import NoticeDesk
+from services.console.notices.desk import Notifier
 from services.console.web.access.demo import ACCOUNTS, DemoAccounts
-from services.console.web.wiring import demo_pages
+from services.console.web.wiring import build_demo_pages
 from shared.clock import Clock
 from shared.config import load_config
 from shared.config.reading import read_settings
 from shared.errors import ConfigurationError
-from shared.settings.parts import parts_of
-from shared.settings.watching import Marks, marks_of
+from shared.settings.parts import split_config
+from shared.settings.watching import FileSignatures, read_signatures
 
 HOST: Final = "127.0.0.1"
 AFTER_THE_DEMO: Final = "2026-03-04 06:45"
 """Just after the demonstration's last night: what the pages call tonight."""
 
 
-def pages_within(bridge: Bridge, clock: Clock, accounts: DemoAccounts) -> ASGIApp:
+def create_console_app(bridge: Bridge, clock: Clock, accounts: DemoAccounts) -> ASGIApp:
     """Return the console's pages over an embedded bridge."""
     console = bridge.components["console"]
     client = create_local_client(bridge)
-    return demo_pages(bridge.config, console.work, bridge.readers["console"], clock, client, accounts)
+    return build_demo_pages(bridge.config, console.work, bridge.readers["console"], clock, client, accounts)
 
 
 async def serve_console(folder: Path, now: datetime | None, port: int, screen: Console) -> None:
@@ -55,10 +55,10 @@ async def serve_console(folder: Path, now: datetime | None, port: int, screen: C
     ]
 
     async def work(bridge: Bridge) -> dict[str, Any]:
-        pages = pages_within(bridge, clock, DemoAccounts(bridge.config, password))
+        pages = create_console_app(bridge, clock, DemoAccounts(bridge.config, password))
         server = uvicorn.Server(uvicorn.Config(pages, host=HOST, port=port, log_config=None, access_log=False))
-        settings = asyncio.create_task(_follow(folder / CONFIG, seen, server, screen))
-        tasks = (settings, asyncio.create_task(_keep_working(bridge, clock)))
+        settings = asyncio.create_task(_watch_config(folder / CONFIG, known_signatures, server, screen))
+        tasks = (settings, asyncio.create_task(_run_bridge(bridge, clock)))
         while greeting:
             screen.print(greeting.pop(0))
         try:
@@ -71,18 +71,18 @@ async def serve_console(folder: Path, now: datetime | None, port: int, screen: C
 
     changed = True
     while changed:
-        seen = marks_of(parts_of(read_settings(folder / CONFIG)).files)
+        known_signatures = read_signatures(split_config(read_settings(folder / CONFIG)).files)
         changed = (await with_bridge(folder, clock, work))["changed"]
 
 
-async def _follow(config: Path, seen: Marks, server: uvicorn.Server, screen: Console) -> None:
+async def _watch_config(config: Path, known_signatures: FileSignatures, server: uvicorn.Server, screen: Console) -> None:
     """Stop the server once the configuration files have changed and are valid."""
     while True:
         await asyncio.sleep(1)
-        marks = await asyncio.to_thread(marks_of, seen)
-        if marks == seen:
+        signatures = await asyncio.to_thread(read_signatures, known_signatures)
+        if signatures == known_signatures:
             continue
-        seen = marks
+        known_signatures = signatures
         try:
             load_config(config)
         except ConfigurationError as error:
@@ -92,10 +92,10 @@ async def _follow(config: Path, seen: Marks, server: uvicorn.Server, screen: Con
         return
 
 
-async def _keep_working(bridge: Bridge, clock: Clock) -> None:
+async def _run_bridge(bridge: Bridge, clock: Clock) -> None:
     """Process operator actions in the background, so that a replayed record is applied within seconds."""
     console = bridge.components["console"]
-    notices = NoticeDesk(console.work, bridge.config, create_local_client(bridge), console.attention)
+    notices = Notifier(console.work, bridge.config, create_local_client(bridge), console.attention)
     while True:
         await bridge.until_idle(at_once=False)
         await notices.run()
@@ -112,9 +112,9 @@ def console(
     """Serve the console of a folder on this machine, with invented accounts."""
     # uvicorn raises the signal again after its shutdown. The default action would leave PostgreSQL running.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
-    with failing():
-        moment = None if now == "now" else datetime.fromisoformat(now)
-        asyncio.run(serve_console(folder, moment, port, Console(soft_wrap=True)))
+    with exit_on_error():
+        timestamp = None if now == "now" else datetime.fromisoformat(now)
+        asyncio.run(serve_console(folder, timestamp, port, Console(soft_wrap=True)))
 
 
 if __name__ == "__main__":

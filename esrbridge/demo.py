@@ -14,16 +14,16 @@ from rich.table import Table
 
 from esrbridge.documents.codes import advice
 from esrbridge.embedded import Bridge
-from esrbridge.exit_codes import ATTENTION, FINE
+from esrbridge.exit_codes import ATTENTION, SUCCESS
 from esrbridge.lms import IN_PROCESS
 from esrbridge.once import with_bridge
 from esrbridge.progress import progress_bars
-from esrbridge.reports.report import collect
+from esrbridge.reports.report import collect_report
 from esrbridge.simulation import trust_section, write_config
 from sandbox.catalogue import COMPETENCES
 from sandbox.esr.system import SandboxEsr
 from sandbox.lms.site import SandboxLms
-from services.ingest.lms.certification_list import tell_changed
+from services.ingest.lms.certification_list import publish_json_if_changed
 from shared.accounting import GROUPS, WORDS
 from shared.clock import FixedClock
 from shared.events import ListedCertification
@@ -40,16 +40,16 @@ async def run_demo(folder: Path, people: int, seed: int, screen: Console) -> int
     """Run the story in ``folder`` and print its outcome; return an exit code. Raises ConfigurationError."""
     lms_address = {"driver": "sandbox", "url": f"{IN_PROCESS}{LMS_STATE}"}
     write_config(folder, [trust_section(VPD, "Example Hospital") | {"lms": lms_address}])
-    story = _Story(folder, people, seed, screen)
-    report = await with_bridge(folder, story.clock, story.tell)
-    _show(report["trusts"][VPD], screen)
+    scenario = _Scenario(folder, people, seed, screen)
+    report = await with_bridge(folder, scenario.clock, scenario.run)
+    _print_summary(report["trusts"][VPD], screen)
     screen.print(f"\nFiles from ESR:  {folder / VPD / 'from-esr'}\nFiles to ESR:    {folder / VPD / 'to-esr'}")
     screen.print(f"From the LMS:    {folder / VPD / 'from-lms'}\nState and log:   {folder / 'state'}")
     screen.print(f"More: esrbridge status {folder}   esrbridge dead list {folder}")
-    return FINE if all(file["adds_up"] for file in report["trusts"][VPD]["files"]) else ATTENTION
+    return SUCCESS if all(file["adds_up"] for file in report["trusts"][VPD]["files"]) else ATTENTION
 
 
-class _Story:
+class _Scenario:
     """The demo's events, day by day."""
 
     def __init__(self, folder: Path, people: int, seed: int, screen: Console) -> None:
@@ -60,60 +60,60 @@ class _Story:
         self._lms = SandboxLms(folder / LMS_STATE, VPD)
         self.clock = FixedClock(datetime.combine(FIRST_DAY, time(6, 0)))
 
-    async def tell(self, bridge: Bridge) -> dict[str, Any]:
+    async def run(self, bridge: Bridge) -> dict[str, Any]:
         from_esr, to_esr, from_lms = (self._trust / name for name in ("from-esr", "to-esr", "from-lms"))
         second, third = FIRST_DAY + timedelta(days=1), FIRST_DAY + timedelta(days=2)
         with progress_bars(self._screen, shown=True) as bars:
-            self._say("ESR's full file: people, assignments, competences")
+            self._announce("ESR's full file: people, assignments, competences")
             self._esr.populate(self._people, FIRST_DAY)
             self._esr.write_full(from_esr, FIRST_DAY)
             await _list_certifications(bridge)
             await bridge.until_idle(bars)
-            self._say("The first night: ESR's changes")
+            self._announce("The first night: ESR's changes")
             self.clock.set(datetime.combine(second, time(6, 0)))
             # ESR ends the competence without naming a successor: what learners complete of it will be refused.
             self._esr.end_competence(ENDED_COMPETENCE, FIRST_DAY)
             self._esr.write_changes(from_esr, second)
             await bridge.until_idle(bars)
-            self._say("The day: learners complete certifications; they leave for ESR at the cut-off")
-            self._lms.live(second)
+            self._announce("The day: learners complete certifications; they leave for ESR at the cut-off")
+            self._lms.simulate_day(second)
             self._lms.export_completions(from_lms, datetime.combine(second, time(17, 30)))
             self.clock.set(datetime.combine(second, time(18, 0)))
             await bridge.until_idle(bars)
-            self._say("The second night: ESR confirms, and sends the next changes")
+            self._announce("The second night: ESR confirms, and sends the next changes")
             self.clock.set(datetime.combine(third, time(6, 30)))
-            self._esr.answer(to_esr, from_esr, datetime.combine(third, time(6, 12)))
+            self._esr.confirm_completions(to_esr, from_esr, datetime.combine(third, time(6, 12)))
             self._esr.write_changes(from_esr, third)
             await bridge.until_idle(bars)
-        return await collect(bridge)
+        return await collect_report(bridge)
 
-    def _say(self, what: str) -> None:
-        self._screen.print(f"[bold]{what}[/bold]")
+    def _announce(self, heading: str) -> None:
+        self._screen.print(f"[bold]{heading}[/bold]")
 
 
 async def _list_certifications(bridge: Bridge) -> None:
     """Publish the LMS's list of certifications, as Totara does through ESR Bridge's plugin."""
     listed = [
-        ListedCertification(one.certification, one.title, "completion", f"{one.months // 12} year", "3 month")
-        for one in COMPETENCES
-        if one.certification
+        ListedCertification(item.certification, item.title, "completion", f"{item.months // 12} year", "3 month")
+        for item in COMPETENCES
+        if item.certification
     ]
-    async with bridge.components["ingest"].work.unit() as unit:
-        await tell_changed(unit, VPD, [msgspec.to_builtins(one) for one in listed])
+    async with bridge.components["ingest"].work.unit() as uow:
+        await publish_json_if_changed(uow, VPD, [msgspec.to_builtins(item) for item in listed])
 
 
-def _show(trust: dict[str, Any], screen: Console) -> None:
+def _print_summary(trust: dict[str, Any], screen: Console) -> None:
     """Print what a trust manager wants to know."""
     table = Table(title=f"Trust {VPD}, {trust['name']}, after three nights", title_justify="left", show_header=False)
     table.add_column("what", style="bold")
     table.add_column("how many", justify="right")
     table.add_column("meaning", style="dim")
     people, accounts, completions = trust["people"], trust["accounts"], trust["completions"]
-    _rows(table, "People", people, {
+    _add_count_rows(table, "People", people, {
         "employee": "work here today", "applicant": "hold an offer", "leaver": "have left",
         "out_of_scope": "applied, no offer yet",
     })  # fmt: skip
-    _rows(table, "Accounts", accounts, {
+    _add_count_rows(table, "Accounts", accounts, {
         "permanent": "employees", "temporary": "applicants, from the offer on", "suspended": "leavers and withdrawn",
         "none": "never had one and need none", "refused": "the LMS refused",
     })  # fmt: skip
@@ -141,13 +141,13 @@ def _show(trust: dict[str, Any], screen: Console) -> None:
     screen.print(table)
     for code, number in trust["refused_by_esr"].items():
         screen.print(f"refused by ESR: {number} with {code}: {advice(code)}")
-    for letter in trust["dead_letter_list"]:
+    for dead_letter in trust["dead_letter_list"]:
         screen.print(
-            f"record that failed: {letter['file']} line {letter['line']}: {letter['code']}: {letter['reason']}"
+            f"record that failed: {dead_letter['file']} line {dead_letter['line']}: {dead_letter['code']}: {dead_letter['reason']}"
         )
 
 
-def _rows(table: Table, title: str, counts: dict[str, int], meanings: dict[str, str]) -> None:
+def _add_count_rows(table: Table, title: str, counts: dict[str, int], meanings: dict[str, str]) -> None:
     table.add_row(title, f"{sum(counts.values()):,}", "")
     for state, meaning in meanings.items():
         if counts.get(state):

@@ -27,21 +27,21 @@ from services.ingest import main as ingest
 from services.ingest import store as ingest_store
 from services.outbound import main as outbound
 from services.outbound.lms import standing
-from services.outbound.lms.site import MakeSite, make_site
+from services.outbound.lms.site import DriverFactory, create_drivers
 from services.outbound.reconcile import JOB as RECONCILE
 from services.people import main as people
 from shared.backoff import compute_backoff
 from shared.clock import Clock
 from shared.config import BridgeConfig
-from shared.db.engine import Reader, make_engine
+from shared.db.engine import TrustReader, make_engine
 from shared.db.migrate import login, migrate_at
 from shared.db.releases import SERVICES
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.errors import LmsUnavailableError
 from shared.messaging.memory import Chaos, MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
-from shared.service.component import Component, Context, Job
+from shared.service.component import Component, Context, BackgroundTask
 from shared.service.in_process import connect_in_process
 
 __all__ = ["STATE", "Bridge", "OnProgress", "archive_of", "as_role", "open_bridge"]
@@ -64,12 +64,12 @@ class Bridge:
     folder: Path
     broker: MemoryBroker
     components: Mapping[str, Component]
-    readers: Mapping[str, Reader]
+    readers: Mapping[str, TrustReader]
     events: dict[str, Counter[str]]
     """Events of this run by trust and type."""
     waiting_for: str = ""
     """The code of what was unavailable when the run ended; empty if nothing was."""
-    _left: Mapping[str, int] = field(default_factory=dict)
+    _last_outstanding: Mapping[str, int] = field(default_factory=dict)
     """The outstanding count per trust when records were last resent."""
 
     @property
@@ -83,13 +83,13 @@ class Bridge:
         ``at_once``: completions leave now; otherwise at their cut-off, by the clock.
         """
         consumers = [asyncio.create_task(c.run()) for part in self.components.values() for c in part.consumers]
-        watchers = [asyncio.create_task(self._watch(on_progress))] if on_progress else []
+        watchers = [asyncio.create_task(self._report_progress(on_progress))] if on_progress else []
         try:
             on_demand = self.components["outbound"].on_demand if at_once else ()
-            while await self._round(consumers) or await self._run_jobs(on_demand) or await self._left_over():
+            while await self._run_pass(consumers) or await self._run_jobs(on_demand) or await self._resend_outstanding():
                 pass
             for part in self.components.values():
-                await part.work.outbox.forget()
+                await part.work.outbox.delete_published()
             waits = [code for part in self.components.values() for job in part.jobs for code in job.waiting().values()]
             self.waiting_for = next(iter(waits), "")
         finally:
@@ -97,39 +97,39 @@ class Bridge:
                 task.cancel()
             await asyncio.gather(*consumers, *watchers, return_exceptions=True)
 
-    async def _left_over(self) -> bool:
+    async def _resend_outstanding(self) -> bool:
         """When idle, resend the records of incomplete files. Return whether anything was resent.
 
         No other process works on this folder, so there is nothing to wait for.
         """
-        left = {trust.vpd: await self._unsettled(trust.vpd) for trust in self.config.trusts}
-        if not any(left.values()) or left == self._left:
+        outstanding = {trust.vpd: await self._count_outstanding(trust.vpd) for trust in self.config.trusts}
+        if not any(outstanding.values()) or outstanding == self._last_outstanding:
             return False
-        self._left = left
+        self._last_outstanding = outstanding
         await self._run_jobs(self.components["ingest"].on_demand)
         return True
 
-    async def _unsettled(self, vpd: str) -> int:
+    async def _count_outstanding(self, vpd: str) -> int:
         """Return the number of a trust's incomplete files plus their records without an outcome."""
         async with self.readers["ingest"].trust(vpd) as connection:
-            files = await ingest_store.overview(connection, vpd)
-        at_work = [one for one in files if one["status"] in ("ready", "splitting", "split")]
-        settled = sum(
-            int(number) for one in at_work for group, number in one["accounted"].items() if group != "pending"
+            files = await ingest_store.list_all(connection, vpd)
+        in_progress = [file for file in files if file["status"] in ("ready", "splitting", "split")]
+        accounted = sum(
+            int(number) for file in in_progress for group, number in file["accounted"].items() if group != "pending"
         )
-        return len(at_work) + sum(int(one["records"]) for one in at_work) - settled
+        return len(in_progress) + sum(int(file["records"]) for file in in_progress) - accounted
 
     async def recover(self) -> None:
         """Recover a killed run's messages and clear every LMS's backoff. No other process uses this folder."""
         for part in self.components.values():
             await part.work.outbox.reopen()
         async with self.components["outbound"].work.engine.begin() as connection:
-            await standing.begin_anew(connection)
+            await standing.reset_all(connection)
         await self._run_jobs(self.components["ingest"].on_demand)
 
-    async def _round(self, consumers: list[asyncio.Task[None]]) -> int:
+    async def _run_pass(self, consumers: list[asyncio.Task[None]]) -> int:
         """Run every job until it has nothing to do, and let every message be handled; return how much was done."""
-        handled = self._handled()
+        handled = self._count_handled()
         done = 0
         for part in self.components.values():
             done += await part.work.outbox.sweep(age=0)
@@ -141,31 +141,31 @@ class Bridge:
                 idle.cancel()
                 await consumer  # raises what ended it
         await idle
-        return done + self._handled() - handled
+        return done + self._count_handled() - handled
 
-    def _handled(self) -> int:
+    def _count_handled(self) -> int:
         return sum(consumer.handled for part in self.components.values() for consumer in part.consumers)
 
-    async def _run_jobs(self, jobs: tuple[Job, ...]) -> int:
+    async def _run_jobs(self, jobs: tuple[BackgroundTask, ...]) -> int:
         total = 0
         for job in jobs:
             attempts = 0
             while True:
                 done = await job.run()
                 total += done
-                if not done and job.name == RECONCILE and attempts < LMS_ATTEMPTS and _passes(job.waiting().values()):
+                if not done and job.name == RECONCILE and attempts < LMS_ATTEMPTS and _is_lms_unavailable(job.waiting().values()):
                     attempts += 1
                     await asyncio.sleep(compute_backoff(attempts, LMS_PAUSE, LMS_MAX_PAUSE_SECONDS))
                 elif not done or job.name == "split":
                     break
         return total
 
-    async def _watch(self, on_progress: OnProgress) -> None:
+    async def _report_progress(self, on_progress: OnProgress) -> None:
         while True:
             rows: list[tuple[str, str, int, int]] = []
             for trust in self.config.trusts:
                 async with self.readers["ingest"].trust(trust.vpd) as connection:
-                    files = await ingest_store.overview(connection, trust.vpd)
+                    files = await ingest_store.list_all(connection, trust.vpd)
                 rows += [
                     (trust.vpd, file["name"], sum(file["accounted"].values()), file["records"])
                     for file in files
@@ -181,7 +181,7 @@ async def open_bridge(
     folder: Path,
     clock: Clock,
     *,
-    site: MakeSite = make_site,
+    site: DriverFactory = create_drivers,
     chaos: Chaos | None = None,
 ) -> AsyncIterator[Bridge]:
     """Start PostgreSQL on ``folder/state``, migrate, and wire all services to a broker in memory."""
@@ -189,7 +189,7 @@ async def open_bridge(
     state.mkdir(parents=True, exist_ok=True)
     with postgres(state / "postgres", prefer_wheel=True) as server:
         async with AsyncExitStack() as stack:
-            engines = await _engines(server.url, stack)
+            engines = await _create_engines(server.url, stack)
             counted: set[str] = set()
             events: dict[str, Counter[str]] = defaultdict(Counter)
 
@@ -207,10 +207,10 @@ async def open_bridge(
             contexts = {
                 name: Context(
                     config=config,
-                    work=Work(name, engine, broker, clock),
+                    work=UnitOfWorkFactory(name, engine, broker, clock),
                     broker=broker,
                     clock=clock,
-                    reader=Reader(engine, name),
+                    reader=TrustReader(engine, name),
                     files=folder,
                     archive=archive_of(folder),
                     embedded=True,
@@ -226,19 +226,19 @@ async def open_bridge(
                 "confirmations": confirmations.build(contexts["confirmations"]),
                 "console": console.build(contexts["console"]),
             }
-            readers: dict[str, Reader] = {name: context.reader for name, context in contexts.items()}
+            readers: dict[str, TrustReader] = {name: context.reader for name, context in contexts.items()}
             bridge = Bridge(config, folder, broker, components, readers, events)
             stack.push_async_callback(components["outbound"].leave)
             await bridge.recover()
             yield bridge
 
 
-def _passes(codes: Iterable[str]) -> bool:
+def _is_lms_unavailable(codes: Iterable[str]) -> bool:
     """Whether any code is for a temporarily unavailable LMS."""
     return any(code == LmsUnavailableError.code for code in codes)
 
 
-async def _engines(url: str, stack: AsyncExitStack) -> dict[str, AsyncEngine]:
+async def _create_engines(url: str, stack: AsyncExitStack) -> dict[str, AsyncEngine]:
     """Migrate with the administrator's login, then log in once per service with that service's own role."""
     passwords = {service: secrets.token_urlsafe(24) for service in SERVICES}
     await migrate_at(url, passwords)

@@ -2,6 +2,6 @@
 
 from typing import Final
 
-FINE: Final = 0
+SUCCESS: Final = 0
 ATTENTION: Final = 1
 FAILED: Final = 2

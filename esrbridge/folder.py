@@ -21,7 +21,7 @@ STATE: Final = "state"
 NOW: Final = "ESRBRIDGE_NOW"
 """Stops the business clock for every command, as it does for the services: for rehearsals only."""
 
-NAMED: Final = 20
+MAX_LISTED_TRUSTS: Final = 20
 """The maximum number of trusts listed in an error."""
 
 
@@ -35,38 +35,38 @@ def clock_at(now: datetime | None) -> Clock:
 
     Raises ConfigurationError if the variable is not a timestamp.
     """
-    if now is None and (said := os.environ.get(NOW)):
+    if now is None and (value := os.environ.get(NOW)):
         try:
-            now = datetime.fromisoformat(said)
+            now = datetime.fromisoformat(value)
         except ValueError:
-            raise ConfigurationError(f"{NOW} is {said!r}, which is no moment such as 2026-03-03T06:00") from None
+            raise ConfigurationError(f"{NOW} is {value!r}, which is no moment such as 2026-03-03T06:00") from None
     return FixedClock(now) if now else SystemClock()
 
 
-def chosen(config: BridgeConfig, vpd: str) -> list[TrustConfig]:
+def select_trusts(config: BridgeConfig, vpd: str) -> list[TrustConfig]:
     """Return the trust that is named, or all when none is. Raises ConfigurationError."""
-    found = [trust for trust in config.trusts if vpd in ("", trust.vpd)]
-    if vpd and not found:
-        raise ConfigurationError(f"bridge.yaml has no trust {vpd}, only {_vpds(config)}")
-    return found
+    trusts = [trust for trust in config.trusts if vpd in ("", trust.vpd)]
+    if vpd and not trusts:
+        raise ConfigurationError(f"bridge.yaml has no trust {vpd}, only {_format_vpds(config)}")
+    return trusts
 
 
-def the_one(config: BridgeConfig, vpd: str) -> str:
+def select_single_vpd(config: BridgeConfig, vpd: str) -> str:
     """Return the VPD of the trust that is named, or of the only one there is. Raises ConfigurationError."""
-    found = chosen(config, vpd)
-    if len(found) != 1:
-        raise ConfigurationError(f"name one of the trusts of bridge.yaml with --trust: {_vpds(config)}")
-    return found[0].vpd
+    trusts = select_trusts(config, vpd)
+    if len(trusts) != 1:
+        raise ConfigurationError(f"name one of the trusts of bridge.yaml with --trust: {_format_vpds(config)}")
+    return trusts[0].vpd
 
 
-def _vpds(config: BridgeConfig) -> str:
-    named = [trust.vpd for trust in config.trusts[:NAMED]]
+def _format_vpds(config: BridgeConfig) -> str:
+    named = [trust.vpd for trust in config.trusts[:MAX_LISTED_TRUSTS]]
     more = len(config.trusts) - len(named)
     return ", ".join(named) + (f" and {more} more" if more else "")
 
 
 @contextmanager
-def alone(folder: Path) -> Iterator[None]:
+def lock_folder(folder: Path) -> Iterator[None]:
     """Lock a folder against other commands, which have their own brokers and would miss this one's messages.
 
     The operating system releases the lock however the process ends. Raises ConfigurationError.

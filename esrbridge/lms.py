@@ -7,47 +7,47 @@ import httpx2
 
 from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
-from services.outbound.lms.site import Site, make_site
+from services.outbound.lms.site import LmsDrivers, create_drivers
 from shared.clock import Clock
 from shared.config import TrustConfig
-from shared.config.secret_file import secret
-from shared.lms.contexts import Records
+from shared.config.secret_file import create_secret_reader
+from shared.lms.contexts import WriterRecords
 from shared.lms.products.sandbox.product import SandboxApiDriver
 from shared.lms.products.sandbox.writer import SandboxDriver
 
 IN_PROCESS: Final = "in-process:"
 """``lms.url`` beginning so names the sandbox LMS's state file, relative to the one-shot folder."""
 
-ACCEPTED: Final = ".token"
+TOKEN_FILE_SUFFIX: Final = ".token"
 """The suffix of an optional file, next to the state file, with the token that this LMS accepts."""
 
 _TOKEN: Final = "in-process"  # noqa: S105 - both ends are this process
 
 
-async def embedded_site(trust: TrustConfig, files: Path, clock: Clock, records: Records) -> Site:
-    """Return the drivers of a trust; like ``make_site``, and ``in-process:`` addresses besides."""
+async def embedded_site(trust: TrustConfig, files: Path, clock: Clock, records: WriterRecords) -> LmsDrivers:
+    """Return the drivers of a trust; like ``create_drivers``, and ``in-process:`` addresses besides."""
     if trust.lms.drivers != {SandboxApiDriver.name} or not trust.lms.url.startswith(IN_PROCESS):
-        return await make_site(trust, files, clock, records)
+        return await create_drivers(trust, files, clock, records)
     state = files / trust.lms.url.removeprefix(IN_PROCESS)
-    door = Door(
-        httpx2.ASGITransport(create_app(SandboxLms(state, trust.vpd), token=_TOKEN)), state.with_suffix(ACCEPTED)
+    transport = TokenCheckingTransport(
+        httpx2.ASGITransport(create_app(SandboxLms(state, trust.vpd), token=_TOKEN)), state.with_suffix(TOKEN_FILE_SUFFIX)
     )
-    given = secret(trust.vpd, trust.lms.token_file)() if trust.lms.token_file else _TOKEN
-    driver = SandboxDriver("http://lms", given, transport=door)
-    return Site(driver, driver, driver)
+    token = create_secret_reader(trust.vpd, trust.lms.token_file)() if trust.lms.token_file else _TOKEN
+    driver = SandboxDriver("http://lms", token, transport=transport)
+    return LmsDrivers(driver, driver, driver)
 
 
-class Door(httpx2.AsyncBaseTransport):
+class TokenCheckingTransport(httpx2.AsyncBaseTransport):
     """Requires the token currently stored in a file, or the in-process token if there is no file."""
 
-    def __init__(self, behind: httpx2.AsyncBaseTransport, accepts: Path) -> None:
-        self._behind = behind
-        self._accepts = accepts
+    def __init__(self, inner: httpx2.AsyncBaseTransport, token_file: Path) -> None:
+        self._inner = inner
+        self._token_file = token_file
 
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
         """Pass a request on, or answer 401."""
-        accepted = self._accepts.read_text("utf-8").strip() if self._accepts.exists() else _TOKEN
+        accepted = self._token_file.read_text("utf-8").strip() if self._token_file.exists() else _TOKEN
         if request.headers["authorization"] != f"Bearer {accepted}":
             return httpx2.Response(httpx2.codes.UNAUTHORIZED, json={"error": "Unauthorized"}, request=request)
         request.headers["authorization"] = f"Bearer {_TOKEN}"
-        return await self._behind.handle_async_request(request)
+        return await self._inner.handle_async_request(request)

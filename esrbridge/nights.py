@@ -15,30 +15,30 @@ from services.people import schema as people
 from shared.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
 from shared.esr.profile import load_profile
-from shared.nights.book import NightBook
-from shared.nights.duties import When, at_midnight
+from shared.nights.book import RunHistory
+from shared.nights.duties import StepSchedule, at_midnight
 from shared.nights.schedule import Step
 
 
 def _completion_file(trust: TrustConfig) -> Step | None:
-    return outbound_nightly.completion_file(trust, load_profile(trust.profile))
+    return outbound_nightly.completion_file_step(trust, load_profile(trust.profile))
 
 
-STEPS: Final[dict[str, tuple[MetaData, tuple[When, ...]]]] = {
-    "ingest": (ingest.METADATA, (ingest_nightly.files_due, ingest_nightly.purge)),
+STEPS: Final[dict[str, tuple[MetaData, tuple[StepSchedule, ...]]]] = {
+    "ingest": (ingest.METADATA, (ingest_nightly.files_due_step, ingest_nightly.purge_step)),
     "people": (people.METADATA, (at_midnight,)),
     "competency": (competency.METADATA, (at_midnight,)),
     "outbound": (outbound.METADATA, (_completion_file,)),
-    "confirmations": (confirmations.METADATA, (confirmations_nightly.answers_due,)),
+    "confirmations": (confirmations.METADATA, (confirmations_nightly.overdue_check_step,)),
 }
 """The scheduled steps of each service that has any. The service's wiring supplies their work."""
 
 
-def night_books(config: BridgeConfig, clock: Clock) -> dict[str, NightBook]:
+def create_run_histories(config: BridgeConfig, clock: Clock) -> dict[str, RunHistory]:
     """Return each service's run history."""
-    books = {}
+    histories = {}
     for service, (metadata, steps) in STEPS.items():
-        of_trusts = [(trust.vpd, when(trust)) for trust in config.trusts for when in steps]
-        known = {(vpd, step.name): step for vpd, step in of_trusts if step is not None}
-        books[service] = NightBook(service, metadata, known, clock)
-    return books
+        trust_steps = [(trust.vpd, when(trust)) for trust in config.trusts for when in steps]
+        steps_by_key = {(vpd, step.name): step for vpd, step in trust_steps if step is not None}
+        histories[service] = RunHistory(service, metadata, steps_by_key, clock)
+    return histories

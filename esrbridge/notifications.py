@@ -2,10 +2,10 @@
 
 from esrbridge.embedded import Bridge
 from esrbridge.local_client import create_local_client
-from services.console.notices.desk import NoticeDesk
+from services.console.notices.desk import Notifier
 
 
-def create_notice_desk(bridge: Bridge) -> NoticeDesk:
+def create_notice_desk(bridge: Bridge) -> Notifier:
     """Return the notifier of an embedded bridge. It calls the other services' routes within this process."""
     console = bridge.components["console"]
-    return NoticeDesk(console.work, bridge.config, create_local_client(bridge), console.attention)
+    return Notifier(console.work, bridge.config, create_local_client(bridge), console.attention)

@@ -9,17 +9,17 @@ from typing import Any
 from rich.console import Console
 
 from esrbridge.embedded import Bridge, open_bridge
-from esrbridge.folder import CONFIG, NOW, STATE, alone, clock_at, log_file
+from esrbridge.folder import CONFIG, NOW, STATE, lock_folder, clock_at, log_file
 from esrbridge.lms import embedded_site
 from esrbridge.notifications import create_notice_desk
 from esrbridge.progress import progress_bars
 from esrbridge.reports.needs import record_issues
-from esrbridge.reports.report import collect
+from esrbridge.reports.report import collect_report
 from esrbridge.writing import wait_for_writers
 from services.console.notices.recipients import list_channels
 from shared.clock import Clock
 from shared.config import load_config
-from shared.settings.secrets import prove_secrets
+from shared.settings.secrets import verify_secrets
 
 __all__ = ["CONFIG", "NOW", "STATE", "clock_at", "log_file", "run_once", "with_bridge"]
 
@@ -33,7 +33,7 @@ async def run_once(folder: Path, now: datetime | None, screen: Console, *, bars:
         await record_issues(bridge)
         if list_channels(bridge.config):
             await create_notice_desk(bridge).run_one_shot()
-        return await collect(bridge)
+        return await collect_report(bridge)
 
     await asyncio.to_thread(wait_for_writers, folder, load_config(folder / CONFIG))
     return await with_bridge(folder, clock_at(now), work)
@@ -44,7 +44,7 @@ async def with_bridge(
 ) -> dict[str, Any]:
     """Open the embedded bridge of a folder and do something with it. Raises ConfigurationError."""
     config = load_config(folder / CONFIG)
-    prove_secrets(config)
-    with alone(folder), log_file(folder):
+    verify_secrets(config)
+    with lock_folder(folder), log_file(folder):
         async with open_bridge(config, folder, clock, site=embedded_site) as bridge:
             return await work(bridge)

@@ -7,7 +7,7 @@ from typing import Any
 import yaml
 
 from esrbridge.once import CONFIG
-from sandbox.simulate import mappings, simulate
+from sandbox.simulate import default_mappings, simulate
 
 
 def write_simulation(folder: Path, *, trusts: int, people: int, days: int, seed: int, start: date) -> list[str]:
@@ -19,7 +19,7 @@ def write_simulation(folder: Path, *, trusts: int, people: int, days: int, seed:
 
 def trust_section(vpd: str, name: str) -> dict[str, Any]:
     """Return a trust's section of ``bridge.yaml`` with the sandbox's mappings."""
-    return {"vpd": vpd, "name": name, "profile": "esr-cstf", "mappings": mappings()}
+    return {"vpd": vpd, "name": name, "profile": "esr-cstf", "mappings": default_mappings()}
 
 
 def write_config(folder: Path, trusts: list[dict[str, Any]]) -> None:

@@ -7,16 +7,16 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeVar
 
-from esrbridge.folder import CONFIG, STATE, alone, log_file
+from esrbridge.folder import CONFIG, STATE, lock_folder, log_file
 from esrbridge.local.postgres import postgres
 from shared.clock import Clock
 from shared.config import BridgeConfig, load_config
-from shared.db.engine import Reader, make_engine
+from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES, is_current
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 
-Answer = TypeVar("Answer")
+ResultT = TypeVar("ResultT")
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,35 +26,35 @@ class Tables:
     config: BridgeConfig
     folder: Path
     clock: Clock
-    readers: Mapping[str, Reader]
-    work: Callable[[str], Work]
+    readers: Mapping[str, TrustReader]
+    work: Callable[[str], UnitOfWorkFactory]
     """The unit of work of a service, for its own functions that look at more than one trust's reader shows."""
     events: Mapping[str, Mapping[str, int]] = field(default_factory=dict)
     waiting_for: str = ""
     """There is no run, so there are no events of it, and nothing that it waits for."""
 
 
-async def with_tables(folder: Path, clock: Clock, look: Callable[[Tables], Awaitable[Answer]]) -> Answer:
+async def with_tables(folder: Path, clock: Clock, query: Callable[[Tables], Awaitable[ResultT]]) -> ResultT:
     """Read something from a folder's tables. Raises ConfigurationError."""
     config = load_config(folder / CONFIG)
-    with alone(folder), log_file(folder), postgres(folder / STATE / "postgres", prefer_wheel=True) as server:
+    with lock_folder(folder), log_file(folder), postgres(folder / STATE / "postgres", prefer_wheel=True) as server:
         async with AsyncExitStack() as stack:
             # Readers take the role that sees one trust only, whoever logged in.
             engine = make_engine(server.url, name="esrbridge-tables")
             stack.push_async_callback(engine.dispose)
             if not await is_current(engine):
-                await _bring_up(server.url)
+                await _migrate(server.url)
 
-            def work(service: str) -> Work:
-                own = make_engine(server.url, name=f"esrbridge-{service}", role=f"esrbridge_{service}")
-                stack.push_async_callback(own.dispose)
-                return Work(service, own, MemoryBroker(), clock)
+            def work(service: str) -> UnitOfWorkFactory:
+                service_engine = make_engine(server.url, name=f"esrbridge-{service}", role=f"esrbridge_{service}")
+                stack.push_async_callback(service_engine.dispose)
+                return UnitOfWorkFactory(service, service_engine, MemoryBroker(), clock)
 
-            readers = {name: Reader(engine, name) for name in SERVICES}
-            return await look(Tables(config, folder, clock, readers, work))
+            readers = {name: TrustReader(engine, name) for name in SERVICES}
+            return await query(Tables(config, folder, clock, readers, work))
 
 
-async def _bring_up(url: str) -> None:
+async def _migrate(url: str) -> None:
     """Migrate tables that another release made. No service is at work, so any passwords will do."""
     from shared.db.migrate import migrate_at  # noqa: PLC0415 - seldom needed, and slow to read
 

@@ -18,20 +18,20 @@ from shared.esr.faults import Fault, FileCode
 from shared.esr.profile import Profile, load_profile
 from shared.esr.validate import Validation, validate_file
 from shared.lms.files import LmsProfile, LmsValidation, is_lms_profile, load_lms_profile, validate_lms_file
-from shared.saved.names import is_passed_over
+from shared.saved.names import is_ignored_name
 
-PASSED_OVER: Final = "passed over"
+SKIPPED: Final = "passed over"
 """The status of an entry that the bridge would ignore. It does not fail the validation."""
 
 
-class Outlet(Protocol):
+class ValidationReporter(Protocol):
     """Receives validation results."""
 
     def begin(self, name: str) -> None:
         """A file is about to be checked."""
         ...
 
-    def fault(self, fault: Fault) -> None:
+    def report_error(self, fault: Fault) -> None:
         """Report a validation error."""
         ...
 
@@ -40,128 +40,128 @@ class Outlet(Protocol):
         ...
 
 
-def validate_path(path: Path, profile: str, vpd: str | None, bars: Progress, outlet: Outlet) -> bool:
+def validate_path(path: Path, profile: str, vpd: str | None, bars: Progress, reporter: ValidationReporter) -> bool:
     """Check one file, or everything in a folder in the order of names; return whether all of it is valid.
 
     Raises ConfigurationError for an unknown profile and for a folder without files, OSError for one file that cannot
     be read; in a folder such a file is a result like others.
     """
-    check = _checker(profile, vpd, bars)
+    check = _create_checker(profile, vpd, bars)
     if not path.is_dir():
         if not path.is_file():  # a pipe would be waited for
             raise ConfigurationError(f"{path} is not a file")
-        return check(path, outlet)
-    fine, checked = True, 0
+        return check(path, reporter)
+    all_valid, checked = True, 0
     for entry in sorted(path.iterdir()):
-        reason = _passed_over(entry)
+        reason = _skip_reason(entry)
         if reason:
-            outlet.begin(entry.name)
-            outlet.end({"file": entry.name, "profile": profile, "status": PASSED_OVER, "reason": reason})
+            reporter.begin(entry.name)
+            reporter.end({"file": entry.name, "profile": profile, "status": SKIPPED, "reason": reason})
             continue
         checked += 1
         try:
-            fine = check(entry, outlet) and fine
+            all_valid = check(entry, reporter) and all_valid
         except OSError as error:
-            outlet.end({"file": entry.name, "profile": profile, "status": "unreadable", "reason": error.strerror or ""})
-            fine = False
+            reporter.end({"file": entry.name, "profile": profile, "status": "unreadable", "reason": error.strerror or ""})
+            all_valid = False
         except Exception as error:  # noqa: BLE001 - the other files of the folder are still checked
             reason = f"{FileCode.F021}: {FileCode.F021.meaning} ({type(error).__name__})"
-            outlet.end({"file": entry.name, "profile": profile, "status": "unreadable", "reason": reason})
-            fine = False
+            reporter.end({"file": entry.name, "profile": profile, "status": "unreadable", "reason": reason})
+            all_valid = False
     if not checked:
         raise ConfigurationError(f"{path} holds no files")
-    return fine
+    return all_valid
 
 
-def _passed_over(entry: Path) -> str:
+def _skip_reason(entry: Path) -> str:
     """Return why the bridge would not take this from a folder; empty if it would."""
     if entry.is_dir():
         return "a folder; name it to check what is in it"
     if not entry.is_file():
         return "not a file"
-    if is_passed_over(entry.name):
+    if is_ignored_name(entry.name):
         return "its name says that it is not whole yet, or no data"
     return ""
 
 
-def _checker(name: str, vpd: str | None, bars: Progress) -> Callable[[Path, Outlet], bool]:
+def _create_checker(name: str, vpd: str | None, bars: Progress) -> Callable[[Path, ValidationReporter], bool]:
     """Return what checks a file by a profile, of ESR files or of an LMS's completion files."""
     if is_lms_profile(name):
         lms = load_lms_profile(name)
-        return lambda file, outlet: _check_lms(file, lms, vpd, bars, outlet)
+        return lambda file, reporter: _check_lms(file, lms, vpd, bars, reporter)
     esr = load_profile(name)
-    return lambda file, outlet: _check_esr(file, esr, vpd, bars, outlet)
+    return lambda file, reporter: _check_esr(file, esr, vpd, bars, reporter)
 
 
-def _check_esr(file: Path, profile: Profile, vpd: str | None, bars: Progress, outlet: Outlet) -> bool:
-    outlet.begin(file.name)
+def _check_esr(file: Path, profile: Profile, vpd: str | None, bars: Progress, reporter: ValidationReporter) -> bool:
+    reporter.begin(file.name)
     task = bars.add_task(escape(file.name), total=None)
 
     def progress(done: int, work: int) -> None:
         bars.update(task, completed=done, total=work)
 
     try:
-        found = validate_file(file, profile, on_fault=outlet.fault, vpd=vpd, progress=progress)
+        validation = validate_file(file, profile, on_fault=reporter.report_error, vpd=vpd, progress=progress)
     finally:
         bars.remove_task(task)
-    outlet.end(_result(file, profile.name, found))
-    return found.status == "valid"
+    reporter.end(_result(file, profile.name, validation))
+    return validation.status == "valid"
 
 
-def _check_lms(file: Path, profile: LmsProfile, vpd: str | None, bars: Progress, outlet: Outlet) -> bool:
-    outlet.begin(file.name)
+def _check_lms(file: Path, profile: LmsProfile, vpd: str | None, bars: Progress, reporter: ValidationReporter) -> bool:
+    reporter.begin(file.name)
     task = bars.add_task(escape(file.name), total=None)
     try:
-        found = validate_lms_file(file, profile, vpd=vpd, progress=lambda rows: bars.update(task, completed=rows))
+        validation = validate_lms_file(file, profile, vpd=vpd, progress=lambda rows: bars.update(task, completed=rows))
     finally:
         bars.remove_task(task)
-    for fault in found.faults:
-        outlet.fault(fault)
-    outlet.end(_result(file, profile.name, found))
-    return found.status == "valid"
+    for fault in validation.faults:
+        reporter.report_error(fault)
+    reporter.end(_result(file, profile.name, validation))
+    return validation.status == "valid"
 
 
-def _result(file: Path, profile: str, found: Validation | LmsValidation) -> dict[str, Any]:
+def _result(file: Path, profile: str, validation: Validation | LmsValidation) -> dict[str, Any]:
     return {
         "file": file.name,
         "profile": profile,
-        "status": found.status,
-        "records_by_type": dict(found.records_by_type),
-        "records": found.structure.data_records,
-        "faulty_records": found.faulty_records,
-        "ignored_records": found.ignored,
-        "faults_by_code": dict(found.fault_counts),
-        "sha256": found.structure.sha256,
+        "status": validation.status,
+        "records_by_type": dict(validation.records_by_type),
+        "records": validation.structure.data_records,
+        "faulty_records": validation.faulty_records,
+        "ignored_records": validation.ignored,
+        "faults_by_code": dict(validation.fault_counts),
+        "sha256": validation.structure.sha256,
     }
 
 
-class TextOutlet:
+class TextReporter:
     """Prints each error as it is found, then the file's result."""
 
     def __init__(self) -> None:
-        self._told = 0
+        self._printed_errors = 0
 
     def begin(self, name: str) -> None:
         """Begin with the file's name."""
-        self._told = 0
+        self._printed_errors = 0
         typer.echo(name)
 
-    def fault(self, fault: Fault) -> None:
+    def report_error(self, fault: Fault) -> None:
         """Print the error's location, description and advice."""
-        self._told += 1
-        where = f"line {fault.line}" + (f", {fault.column}" if fault.column else "")
-        typer.echo(f"  {where}: {fault.code}: {fault.text}. {advice(fault.code)}")
+        self._printed_errors += 1
+        location = f"line {fault.line}" + (f", {fault.column}" if fault.column else "")
+        typer.echo(f"  {location}: {fault.code}: {fault.text}. {advice(fault.code)}")
 
     def end(self, result: dict[str, Any]) -> None:
         """Print the result."""
-        more = sum(result.get("faults_by_code", {}).values()) - self._told
+        more = sum(result.get("faults_by_code", {}).values()) - self._printed_errors
         if more:
             typer.echo(f"  and {more} more faults")
-        said = result["reason"] if "reason" in result else f"{result['records']} records {result['records_by_type']}"
-        typer.echo(f"{result['file']}: {result['status']}, {said}")
+        text = result["reason"] if "reason" in result else f"{result['records']} records {result['records_by_type']}"
+        typer.echo(f"{result['file']}: {result['status']}, {text}")
 
 
-class JsonOutlet:
+class JsonReporter:
     """Prints one object, or a list of objects one after another; each lists so many faults at most.
 
     ``faults_not_listed`` says how many there are beyond.
@@ -178,22 +178,22 @@ class JsonOutlet:
         del name
         self._faults = []
 
-    def fault(self, fault: Fault) -> None:
+    def report_error(self, fault: Fault) -> None:
         """List it while there is room."""
         if len(self._faults) < self._max_faults:
-            self._faults.append(_fault(fault))
+            self._faults.append(_error_to_json(fault))
 
     def end(self, result: dict[str, Any]) -> None:
         """Print the object."""
         if "faults_by_code" in result:
             unlisted = sum(result["faults_by_code"].values()) - len(self._faults)
             result = result | {"faults": self._faults, "faults_not_listed": unlisted}
-        said = json.dumps(result, indent=2)
+        text = json.dumps(result, indent=2)
         if self._many:
-            typer.echo(self._separator + said, nl=False)
+            typer.echo(self._separator + text, nl=False)
             self._separator = ",\n"
         else:
-            typer.echo(said)
+            typer.echo(text)
 
     def close(self) -> None:
         """End the list."""
@@ -201,7 +201,7 @@ class JsonOutlet:
             typer.echo("\n]")
 
 
-def _fault(fault: Fault) -> dict[str, Any]:
+def _error_to_json(fault: Fault) -> dict[str, Any]:
     return {
         "line": fault.line,
         "column": fault.column,

@@ -10,41 +10,41 @@ from typing import Final
 
 import typer
 
-from services.ingest.arrival.door import FOLDERS
+from services.ingest.arrival.door import INBOX_FOLDERS
 from shared.config import BridgeConfig
-from shared.saved.names import is_passed_over
+from shared.saved.names import is_ignored_name
 
-PATIENCE: Final = 10.0
+STABLE_SECONDS: Final = 10.0
 """Seconds without change after which a file that is still open is taken as it is: some programs never close one."""
 
-_PAUSE: Final = 0.1
+_POLL_INTERVAL_SECONDS: Final = 0.1
 
 
 def wait_for_writers(folder: Path, config: BridgeConfig) -> None:
     """Return when no file that the bridge would take is being written any more."""
     since = time.monotonic()
     seen: dict[Path, tuple[int, int]] = {}
-    told = False
-    while growing := {path: _state(path) for path in _files(folder, config) if _is_open(path)}:
+    announced = False
+    while growing := {path: _size_and_mtime(path) for path in _files(folder, config) if _is_open_for_writing(path)}:
         if growing != seen:
             seen, since = growing, time.monotonic()
-        elif time.monotonic() - since >= PATIENCE:
+        elif time.monotonic() - since >= STABLE_SECONDS:
             return
-        if not told:
-            told = True
+        if not announced:
+            announced = True
             typer.echo(f"waiting for {min(growing).name}, which is still being written", err=True)
-        time.sleep(_PAUSE)
+        time.sleep(_POLL_INTERVAL_SECONDS)
 
 
 def _files(folder: Path, config: BridgeConfig) -> Iterator[Path]:
     for trust in config.trusts:
-        for name in FOLDERS.values():
-            place = folder / trust.vpd / name
-            if place.is_dir():
-                yield from (path for path in place.iterdir() if not is_passed_over(path.name) and path.is_file())
+        for name in INBOX_FOLDERS.values():
+            inbox = folder / trust.vpd / name
+            if inbox.is_dir():
+                yield from (path for path in inbox.iterdir() if not is_ignored_name(path.name) and path.is_file())
 
 
-def _state(path: Path) -> tuple[int, int]:
+def _size_and_mtime(path: Path) -> tuple[int, int]:
     try:
         stat = path.stat()
     except FileNotFoundError:
@@ -52,7 +52,7 @@ def _state(path: Path) -> tuple[int, int]:
     return stat.st_size, stat.st_mtime_ns
 
 
-def _is_open(path: Path) -> bool:
+def _is_open_for_writing(path: Path) -> bool:
     """Tell whether a process of this machine has a file open to write: then nobody else may have a lease on it."""
     if not hasattr(fcntl, "F_SETLEASE"):  # Linux has it
         return False

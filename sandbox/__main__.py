@@ -10,7 +10,7 @@ import uvicorn
 
 from sandbox import products
 from sandbox.esr.system import SandboxEsr
-from sandbox.esr.watch import watch
+from sandbox.esr.watch import watch_folders
 from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
 from shared.errors import BridgeError, ConfigurationError
@@ -19,9 +19,9 @@ from shared.saved.secrets import read_secret
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run one command. Return 0, or 2 if it could not run."""
-    given = _parser().parse_args(arguments)
+    args = _build_parser().parse_args(arguments)
     try:
-        for line in given.run(given):
+        for line in args.run(args):
             sys.stdout.write(f"{line}\n")
             sys.stdout.flush()
     except BridgeError as error:
@@ -30,45 +30,45 @@ def main(arguments: Sequence[str] | None = None) -> int:
     return 0
 
 
-def _parser() -> argparse.ArgumentParser:
+def _build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m sandbox", description="An invented ESR and an invented LMS.")
     commands = parser.add_subparsers(required=True)
-    lms = _command(commands, "lms", _serve, "serve the LMS over HTTP")
+    lms = _add_command(commands, "lms", _serve_lms, "serve the LMS over HTTP")
     lms.add_argument("--token-file", type=Path, required=True, help="file holding the bearer token")
     lms.add_argument("--port", type=int, required=True)
     lms.add_argument("--host", default="127.0.0.1")
-    learn = _command(commands, "learn", _learn, "let learners complete things on a day and export them")
-    _folder_and_day(learn)
+    learn = _add_command(commands, "learn", _simulate_learning, "let learners complete things on a day and export them")
+    _add_folder_and_day(learn)
     learn.add_argument("--share", type=float, default=0.02, help="share of active accounts, 0 to 1")
     learn.add_argument("--now", type=datetime.fromisoformat, required=True, help="time of the export")
-    _add_esr(commands)
+    _add_esr_commands(commands)
     products.add_commands(commands)
     return parser
 
 
-def _add_esr(commands: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
+def _add_esr_commands(commands: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
     esr = commands.add_parser("esr", help="act as ESR").add_subparsers(required=True)
-    populate = _command(esr, "populate", _populate, "invent the trust")
+    populate = _add_command(esr, "populate", _populate_trust, "invent the trust")
     populate.add_argument("--people", type=int, required=True)
     populate.add_argument("--day", type=date.fromisoformat, required=True)
-    _folder_and_day(_command(esr, "full", _full, "write the full file"))
-    changes = _command(esr, "changes", _changes, "live a day and write the changes file")
-    _folder_and_day(changes)
+    _add_folder_and_day(_add_command(esr, "full", _write_full_file, "write the full file"))
+    changes = _add_command(esr, "changes", _write_changes_file, "live a day and write the changes file")
+    _add_folder_and_day(changes)
     changes.add_argument("--no-faults", action="store_true", help="leave out the record that can never be loaded")
-    answer = _command(esr, "answer", _answer, "answer completion files")
+    answer = _add_command(esr, "answer", _confirm_files, "answer completion files")
     answer.add_argument("--to-esr", type=Path, required=True)
     answer.add_argument("--from-esr", type=Path, required=True)
     answer.add_argument("--now", type=datetime.fromisoformat, required=True)
-    watching = _command(esr, "watch", _watch, "answer completion files as they come, until stopped")
-    watching.add_argument("--folder", type=Path, required=True, help="the trust's folder, with to-esr and from-esr")
-    watching.add_argument("--every", type=float, default=2.0, help="seconds between two looks")
-    watching.add_argument("--rounds", type=int, default=0, help="looks to take; 0 goes on until stopped")
+    watch_command = _add_command(esr, "watch", _watch_folder, "answer completion files as they come, until stopped")
+    watch_command.add_argument("--folder", type=Path, required=True, help="the trust's folder, with to-esr and from-esr")
+    watch_command.add_argument("--every", type=float, default=2.0, help="seconds between two looks")
+    watch_command.add_argument("--rounds", type=int, default=0, help="looks to take; 0 goes on until stopped")
 
 
-def _command(
-    commands: "argparse._SubParsersAction[argparse.ArgumentParser]", name: str, run: object, text: str
+def _add_command(
+    commands: "argparse._SubParsersAction[argparse.ArgumentParser]", name: str, run: object, help_text: str
 ) -> argparse.ArgumentParser:
-    command = commands.add_parser(name, help=text)
+    command = commands.add_parser(name, help=help_text)
     command.set_defaults(run=run)
     command.add_argument("--state", type=Path, required=True, help="sqlite file")
     command.add_argument("--vpd", required=True, help="three-digit number of the trust")
@@ -76,55 +76,55 @@ def _command(
     return command
 
 
-def _folder_and_day(command: argparse.ArgumentParser) -> None:
+def _add_folder_and_day(command: argparse.ArgumentParser) -> None:
     command.add_argument("--folder", type=Path, required=True)
     command.add_argument("--day", type=date.fromisoformat, required=True)
 
 
-def _esr(given: argparse.Namespace) -> SandboxEsr:
-    return SandboxEsr(given.state, given.vpd, seed=given.seed)
+def _open_esr(args: argparse.Namespace) -> SandboxEsr:
+    return SandboxEsr(args.state, args.vpd, seed=args.seed)
 
 
-def _lms(given: argparse.Namespace) -> SandboxLms:
-    return SandboxLms(given.state, given.vpd, seed=given.seed)
+def _open_lms(args: argparse.Namespace) -> SandboxLms:
+    return SandboxLms(args.state, args.vpd, seed=args.seed)
 
 
-def _serve(given: argparse.Namespace) -> list[str]:
+def _serve_lms(args: argparse.Namespace) -> list[str]:
     try:
-        token = read_secret(given.token_file)
+        token = read_secret(args.token_file)
     except ConfigurationError as error:
-        raise ConfigurationError(f"{given.token_file} holds no token; write one into it first.") from error
-    uvicorn.run(create_app(_lms(given), token=token), host=given.host, port=given.port, log_level="warning")
+        raise ConfigurationError(f"{args.token_file} holds no token; write one into it first.") from error
+    uvicorn.run(create_app(_open_lms(args), token=token), host=args.host, port=args.port, log_level="warning")
     return []
 
 
-def _learn(given: argparse.Namespace) -> list[str]:
-    lms = _lms(given)
-    made = lms.live(given.day, given.share)
-    path = lms.export_completions(given.folder, given.now)
-    return [f"{made} completions", *([str(path)] if path else [])]
+def _simulate_learning(args: argparse.Namespace) -> list[str]:
+    lms = _open_lms(args)
+    count = lms.simulate_day(args.day, args.share)
+    path = lms.export_completions(args.folder, args.now)
+    return [f"{count} completions", *([str(path)] if path else [])]
 
 
-def _populate(given: argparse.Namespace) -> list[str]:
-    esr = _esr(given)
-    esr.populate(given.people, given.day)
-    return [f"{len(esr.truth().people())} people"]
+def _populate_trust(args: argparse.Namespace) -> list[str]:
+    esr = _open_esr(args)
+    esr.populate(args.people, args.day)
+    return [f"{len(esr.inspect().people())} people"]
 
 
-def _full(given: argparse.Namespace) -> list[str]:
-    return [str(_esr(given).write_full(given.folder, given.day))]
+def _write_full_file(args: argparse.Namespace) -> list[str]:
+    return [str(_open_esr(args).write_full(args.folder, args.day))]
 
 
-def _changes(given: argparse.Namespace) -> list[str]:
-    return [str(_esr(given).write_changes(given.folder, given.day, with_faults=not given.no_faults))]
+def _write_changes_file(args: argparse.Namespace) -> list[str]:
+    return [str(_open_esr(args).write_changes(args.folder, args.day, with_faults=not args.no_faults))]
 
 
-def _answer(given: argparse.Namespace) -> list[str]:
-    return [str(path) for path in _esr(given).answer(given.to_esr, given.from_esr, given.now)]
+def _confirm_files(args: argparse.Namespace) -> list[str]:
+    return [str(path) for path in _open_esr(args).confirm_completions(args.to_esr, args.from_esr, args.now)]
 
 
-def _watch(given: argparse.Namespace) -> Iterator[str]:
-    return watch(given.state, given.vpd, given.folder, seed=given.seed, every=given.every, rounds=given.rounds)
+def _watch_folder(args: argparse.Namespace) -> Iterator[str]:
+    return watch_folders(args.state, args.vpd, args.folder, seed=args.seed, interval_seconds=args.every, max_polls=args.rounds)
 
 
 if __name__ == "__main__":

@@ -28,18 +28,18 @@ class Competence:
         return self.name.split("|")[2]
 
 
-def _period(months: int) -> str:
+def _format_period(months: int) -> str:
     return "1 Year" if months == 12 else f"{months // 12} Years"
 
 
-def _competences(first_id: int, prefix: str, rows: list[tuple[str, int, float, str | None]]) -> tuple[Competence, ...]:
+def _build_competences(first_id: int, prefix: str, rows: list[tuple[str, int, float, str | None]]) -> tuple[Competence, ...]:
     return tuple(
-        Competence(str(first_id + place), f"{prefix}|{title} - {_period(months)}|", months, share, certification)
-        for place, (title, months, share, certification) in enumerate(rows)
+        Competence(str(first_id + index), f"{prefix}|{title} - {_format_period(months)}|", months, share, certification)
+        for index, (title, months, share, certification) in enumerate(rows)
     )
 
 
-NATIONAL: Final = _competences(
+NATIONAL: Final = _build_competences(
     3100001,
     "NHS|CSTF",
     [
@@ -66,7 +66,7 @@ NATIONAL: Final = _competences(
     ],
 )
 
-LOCAL: Final = _competences(
+LOCAL: Final = _build_competences(
     3190001,
     "{vpd}|LOCAL",
     [("Ward Medical Gases", 24, 0.15, None), ("Blood Tracking Awareness", 24, 0.10, None)],
@@ -76,4 +76,4 @@ COMPETENCES: Final = NATIONAL + LOCAL
 
 #: Pairs of (LMS certification idnumber, ESR competence name): what a trust's mapping would say. One CSTF competence
 #: and the local ones are left out on purpose, so that evidence occurs.
-CATALOGUE: Final = [(one.certification, one.name) for one in COMPETENCES if one.certification is not None]
+CATALOGUE: Final = [(competence.certification, competence.name) for competence in COMPETENCES if competence.certification is not None]

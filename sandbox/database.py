@@ -28,7 +28,7 @@ def transaction(state: Path) -> Iterator[sqlite3.Connection]:
         connection.execute("commit")
 
 
-def create(state: Path, schema: str, settings: dict[str, str]) -> None:
+def create_database(state: Path, schema: str, settings: dict[str, str]) -> None:
     """Create any missing tables and record the settings that the database was created with.
 
     Raises ConfigurationError if the file was created with other settings, such as another trust or seed.
@@ -39,14 +39,14 @@ def create(state: Path, schema: str, settings: dict[str, str]) -> None:
             connection.execute(statement)
         for name, value in settings.items():
             connection.execute("insert or ignore into meta (name, value) values (?, ?)", (name, value))
-            (held,) = connection.execute("select value from meta where name = ?", (name,)).fetchone()
-            if held != value:
+            (stored,) = connection.execute("select value from meta where name = ?", (name,)).fetchone()
+            if stored != value:
                 raise ConfigurationError(
-                    f"The sandbox state was made with {name} {held}, not {value}; use another file."
+                    f"The sandbox state was made with {name} {stored}, not {value}; use another file."
                 )
 
 
-def counter(connection: sqlite3.Connection, name: str, first: int = 1) -> int:
+def next_number(connection: sqlite3.Connection, name: str, first: int = 1) -> int:
     """Return the next number of a named counter, starting at ``first``."""
     row = connection.execute(
         "insert into meta (name, value) values (?, ?) "

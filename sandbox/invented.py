@@ -34,16 +34,16 @@ class Identity:
     slug: str
 
 
-def dice_for(*purpose: object) -> random.Random:
+def seeded_random(*purpose: object) -> random.Random:
     """Return a random generator that gives the same sequence for the same arguments on every machine."""
     return random.Random("|".join(map(str, purpose)))  # noqa: S311 - repeatable on purpose, nothing secret
 
 
-def last_name(dice: random.Random) -> str:
+def random_last_name(rng: random.Random) -> str:
     """Generate a last name. About one in twelve has punctuation or accents, to exercise parsers."""
-    if dice.random() < 0.08:
-        return dice.choice(_SPECIAL)
-    return dice.choice(_STEMS) + dice.choice(_ENDINGS)
+    if rng.random() < 0.08:
+        return rng.choice(_SPECIAL)
+    return rng.choice(_STEMS) + rng.choice(_ENDINGS)
 
 
 def ascii_slug(*names: str) -> str:
@@ -52,9 +52,9 @@ def ascii_slug(*names: str) -> str:
     return ".".join("".join(filter(str.isalpha, name)) for name in plain)
 
 
-def identity(dice: random.Random, number: int) -> Identity:
+def random_identity(rng: random.Random, number: int) -> Identity:
     """Generate the person with this number in the trust."""
-    first, last = dice.choice(_FIRST), last_name(dice)
-    born = date(1960, 1, 1) + timedelta(days=dice.randrange(44 * 365))
+    first, last = rng.choice(_FIRST), random_last_name(rng)
+    born = date(1960, 1, 1) + timedelta(days=rng.randrange(44 * 365))
     ni_number = f"QQ{number % 1_000_000:06d}{'ABCD'[number % 4]}"
-    return Identity(dice.choice(_TITLES), first, last, born, ni_number, f"{ascii_slug(first, last)}.{number}")
+    return Identity(rng.choice(_TITLES), first, last, born, ni_number, f"{ascii_slug(first, last)}.{number}")

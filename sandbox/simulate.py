@@ -9,7 +9,7 @@ from sandbox.esr.system import SandboxEsr
 from shared.errors import ConfigurationError
 
 _FIRST_VPD: Final = 901
-_MOST_TRUSTS: Final = 99
+_MAX_TRUSTS: Final = 99
 
 
 def simulate(folder: Path, *, trusts: int, people: int, days: int, seed: int, start: date) -> list[str]:
@@ -19,9 +19,9 @@ def simulate(folder: Path, *, trusts: int, people: int, days: int, seed: int, st
     window ends at 00:00 on ``start``. Idempotent. Raises ConfigurationError for more trusts than there are VPDs, or if
     the state was created with another seed.
     """
-    if not 0 <= trusts <= _MOST_TRUSTS:
-        raise ConfigurationError(f"Between 0 and {_MOST_TRUSTS} trusts can be simulated, not {trusts}.")
-    vpds = [str(_FIRST_VPD + place) for place in range(trusts)]
+    if not 0 <= trusts <= _MAX_TRUSTS:
+        raise ConfigurationError(f"Between 0 and {_MAX_TRUSTS} trusts can be simulated, not {trusts}.")
+    vpds = [str(_FIRST_VPD + index) for index in range(trusts)]
     for vpd in vpds:
         esr = SandboxEsr(folder / vpd / "sandbox-esr.sqlite", vpd, seed=seed)
         inbox = folder / vpd / "from-esr"
@@ -32,6 +32,6 @@ def simulate(folder: Path, *, trusts: int, people: int, days: int, seed: int, st
     return vpds
 
 
-def mappings() -> list[dict[str, str]]:
+def default_mappings() -> list[dict[str, str]]:
     """Return the certification-to-competence mappings in the form that ``bridge.yaml`` uses."""
     return [{"competence": name, "certification": idnumber} for idnumber, name in CATALOGUE]

@@ -134,21 +134,21 @@ class Block:
         if not (self.cells[cell] or self.cells[cell + 1]):  # the usual case: no outcome yet
             self.cells[cell], self.cells[cell + 1] = fate, 1
             return LineFate(line, fate, 1)
-        held = self.get(line)
-        if held.fate.settled or (held.fate is fate and held.revision):
-            return held
-        decided = LineFate(line, fate, min(held.revision + 1, MAX_REVISION))
+        current = self.get(line)
+        if current.fate.settled or (current.fate is fate and current.revision):
+            return current
+        decided = LineFate(line, fate, min(current.revision + 1, MAX_REVISION))
         self._put(decided)
         return decided
 
     def adopt(self, said: LineFate) -> LineFate | None:
         """Apply an outcome that the owner published; return the one it replaced, or None if nothing changed."""
-        held = self.get(said.line)
-        old = said.revision <= held.revision and not (said.revision == MAX_REVISION and said.fate is not held.fate)
-        if old and held.fate is not Fate.PENDING:
+        current = self.get(said.line)
+        is_stale = said.revision <= current.revision and not (said.revision == MAX_REVISION and said.fate is not current.fate)
+        if is_stale and current.fate is not Fate.PENDING:
             return None
         self._put(said)
-        return held
+        return current
 
     def adopt_range(self, lines: Range) -> Counter[Fate]:
         """Apply a published range of outcomes in this block; return the counts of the outcomes it replaced."""
@@ -157,8 +157,8 @@ class Block:
         if not any(self.cells[begin:end]):  # the usual case: no outcomes yet
             self.cells[begin:end] = bytes((fate, revision)) * (last - first + 1)
             return Counter({Fate.PENDING: last - first + 1})
-        said = (self.adopt(LineFate(line, _BY_NUMBER[fate], revision)) for line in range(first, last + 1))
-        return Counter(held.fate for held in said if held is not None)
+        replaced = (self.adopt(LineFate(line, _BY_NUMBER[fate], revision)) for line in range(first, last + 1))
+        return Counter(current.fate for current in replaced if current is not None)
 
     def lines(self) -> Iterator[LineFate]:
         """Yield every line that has an outcome."""
@@ -167,10 +167,10 @@ class Block:
             if self.cells[2 * offset]:
                 yield self.get(first + offset)
 
-    def _put(self, said: LineFate) -> None:
-        cell = 2 * (said.line - 1 - self.index * BLOCK)
-        self.cells[cell] = said.fate
-        self.cells[cell + 1] = said.revision
+    def _put(self, outcome: LineFate) -> None:
+        cell = 2 * (outcome.line - 1 - self.index * BLOCK)
+        self.cells[cell] = outcome.fate
+        self.cells[cell + 1] = outcome.revision
 
 
 def block_of(line: int) -> int:
@@ -188,11 +188,11 @@ def by_block(lines: Range) -> Iterator[tuple[int, Range]]:
 def to_ranges(fates: Iterable[LineFate]) -> list[Range]:
     """Compress outcomes into ``(first line, last line, outcome, revision)`` ranges."""
     ranges: list[Range] = []
-    for said in sorted(fates, key=lambda one: one.line):
-        if ranges and ranges[-1][1:] == (said.line - 1, said.fate, said.revision):
-            ranges[-1] = (ranges[-1][0], said.line, said.fate, said.revision)
+    for outcome in sorted(fates, key=lambda entry: entry.line):
+        if ranges and ranges[-1][1:] == (outcome.line - 1, outcome.fate, outcome.revision):
+            ranges[-1] = (ranges[-1][0], outcome.line, outcome.fate, outcome.revision)
         else:
-            ranges.append((said.line, said.line, said.fate, said.revision))
+            ranges.append((outcome.line, outcome.line, outcome.fate, outcome.revision))
     return ranges
 
 

@@ -10,10 +10,10 @@ FileStatus = Literal[
 ]  # fmt: skip
 """The status of a file."""
 
-LetterState = Literal["open", "replayed", "resolved", "discarded"]
+DeadLetterState = Literal["open", "replayed", "resolved", "discarded"]
 """The state of a dead letter."""
 
-ComplianceBy = Literal["trust", "organisation", "staff-group", "subject"]
+ComplianceGrouping = Literal["trust", "organisation", "staff-group", "subject"]
 """How compliance statistics are grouped."""
 
 ComplianceStatus = Literal[
@@ -21,13 +21,13 @@ ComplianceStatus = Literal[
 ]  # fmt: skip
 """One status or a group: ``valid`` is the first four, and ``lacking`` is ``expired`` and ``never``."""
 
-PAGE: Final = 100
+DEFAULT_PAGE_SIZE: Final = 100
 """Default number of rows in a list."""
-MOST_ROWS: Final = 1_000
+MAX_ROWS: Final = 1_000
 """Maximum number of rows in a list."""
-MOST_LIVES: Final = 200
+MAX_COMPLETION_HISTORIES: Final = 200
 """Maximum completions per page of the ledger. Each includes all its items and confirmations."""
-MOST_PEOPLE: Final = 1_000_000
+MAX_COMPLIANCE_ROWS: Final = 1_000_000
 """Maximum rows in a compliance list: what fits on an Excel sheet."""
-MOST_FAULTS: Final = 10_000
+DEFAULT_MAX_ERRORS: Final = 10_000
 """Default number of errors that ``esrbridge validate --json`` lists."""

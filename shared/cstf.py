@@ -53,7 +53,7 @@ class CoreSkill:
 
 
 @lru_cache(maxsize=4096)
-def subject_of(name: str) -> CoreSkill | None:
+def parse_core_skill(name: str) -> CoreSkill | None:
     """Parse a national competence name; return None if it is not one of the eleven subjects."""
     if not name.startswith(PREFIX):
         return None
@@ -63,10 +63,10 @@ def subject_of(name: str) -> CoreSkill | None:
         return None
     level, period, topics = "", "", []
     for part in parts:
-        if found := _LEVEL.fullmatch(part):
-            level = _short(found[1])
-        elif found := _PERIOD.fullmatch(part):
-            period = f"{int(found[1])} {found[2].lower()}{'' if int(found[1]) == 1 else 's'}"
+        if match := _LEVEL.fullmatch(part):
+            level = _shorten_level(match[1])
+        elif match := _PERIOD.fullmatch(part):
+            period = f"{int(match[1])} {match[2].lower()}{'' if int(match[1]) == 1 else 's'}"
         elif part.casefold() == _BASIC:
             level = "basic"
         elif part:
@@ -74,9 +74,9 @@ def subject_of(name: str) -> CoreSkill | None:
     return CoreSkill(subject, level or "1", " - ".join(topics), period)
 
 
-def _short(said: str) -> str:
+def _shorten_level(text: str) -> str:
     """Shorten ``3, 4 & 5`` to ``3-5``. A level without numbers is only lower-cased."""
-    numbers = re.findall(r"\d+", said)
+    numbers = re.findall(r"\d+", text)
     if not numbers:
-        return said.casefold()
+        return text.casefold()
     return numbers[0] if len(numbers) == 1 else f"{numbers[0]}-{numbers[-1]}"

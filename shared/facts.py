@@ -53,8 +53,8 @@ class Deletion(msgspec.Struct, frozen=True, gc=False):
 
 def newest(facts: Sequence[Fact]) -> Version:
     """Return the newest version among facts; version zero when there are none."""
-    return max([fact.version for fact in facts], key=_ORDER, default=_NOTHING)
+    return max([fact.version for fact in facts], key=_ORDER, default=_VERSION_ZERO)
 
 
 _ORDER: Final = operator.attrgetter("file_no", "line")
-_NOTHING: Final = Version("", 0, 0)
+_VERSION_ZERO: Final = Version("", 0, 0)

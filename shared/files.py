@@ -28,34 +28,34 @@ def _open_private(path: str, flags: int) -> int:
     return descriptor
 
 
-def put_file(path: Path, content: bytes) -> None:
+def write_atomically(path: Path, content: bytes) -> None:
     """Write a file atomically and durably. Raises StorageUnavailableError."""
-    put_written(path, lambda file: _write(file, content))
+    stream_atomically(path, lambda file: _write(file, content))
 
 
-def copy_file(source: Path, path: Path) -> None:
+def copy_atomically(source: Path, path: Path) -> None:
     """Copy a file atomically, in bounded memory.
 
     Raises StorageUnavailableError, and OSError if the source cannot be opened.
     """
     with source.open("rb") as original:
-        put_written(path, lambda file: shutil.copyfileobj(original, file))
+        stream_atomically(path, lambda file: shutil.copyfileobj(original, file))
 
 
-def put_written(path: Path, write: Callable[[BinaryIO], None]) -> None:
+def stream_atomically(path: Path, write: Callable[[BinaryIO], None]) -> None:
     """Create a file atomically and durably, with the content that ``write`` produces.
 
     Raises StorageUnavailableError if the disk is full or unavailable. Other exceptions from ``write`` propagate, and no
     file is left behind.
     """
     try:
-        _put_written(path, write)
+        _write_and_rename(path, write)
     except OSError as error:
         reason = error.strerror or type(error).__name__
         raise StorageUnavailableError(f"{path} cannot be written: {reason}") from error
 
 
-def _put_written(path: Path, write: Callable[[BinaryIO], None]) -> None:
+def _write_and_rename(path: Path, write: Callable[[BinaryIO], None]) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     temporary = path.with_name(f".{path.name}.part")
     try:

@@ -43,11 +43,11 @@ class Outcomes(msgspec.Struct, frozen=True, omit_defaults=True):
 _DECODER: Final = msgspec.json.Decoder(Outcomes)
 
 
-def encode(outcomes: Outcomes) -> bytes:
+def encode_outcomes(outcomes: Outcomes) -> bytes:
     """Return the message body."""
     return msgspec.json.encode(outcomes)
 
 
-def decode(body: bytes) -> Outcomes:
+def decode_outcomes(body: bytes) -> Outcomes:
     """Read a message body. Raises msgspec.ValidationError."""
     return _DECODER.decode(body)

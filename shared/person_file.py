@@ -15,19 +15,19 @@ from sqlalchemy import ColumnElement, Table, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.contracts import common
-from shared.db.engine import Reader
+from shared.db.engine import TrustReader
 from shared.service.routing import Vpd, handle
 
 PersonId = Annotated[str, Path(min_length=1, max_length=60, pattern=r"^[^\x00]+$")]
 
-FOR_EVER: Final = "until the owner of the database deletes it; the bridge forgets nobody by itself"
+KEPT_INDEFINITELY: Final = "until the owner of the database deletes it; the bridge forgets nobody by itself"
 """The retention of most data."""
-WHILE_TRUE: Final = "while it is so; replaced when something newer is known"
+KEPT_WHILE_CURRENT: Final = "while it is so; replaced when something newer is known"
 """The retention of derived data."""
 
 
 @dataclass(frozen=True, slots=True)
-class Who:
+class DataSubject:
     """The person whose data is exported."""
 
     vpd: str
@@ -40,75 +40,75 @@ class Who:
 
 
 @dataclass(frozen=True, slots=True)
-class Held:
+class PersonalDataTable:
     """A table with personal data. ``excluded_columns`` are about other people, or purely technical."""
 
     table: Table
-    about: str
+    description: str
     """The table's content in plain words."""
-    kept: str
-    mine: Callable[[Who], ColumnElement[bool]]
+    retention: str
+    condition: Callable[[DataSubject], ColumnElement[bool]]
     """Selects a person's rows."""
-    without: tuple[str, ...] = ()
+    excluded_columns: tuple[str, ...] = ()
 
 
-def by_person(table: Table) -> Callable[[Who], ColumnElement[bool]]:
+def by_person(table: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
     """Find rows by the person's id."""
-    return lambda who: table.c.person_id == who.person_id
+    return lambda subject: table.c.person_id == subject.person_id
 
 
-def by_owner(facts: Table) -> Callable[[Who], ColumnElement[bool]]:
+def by_owner(facts: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
     """Find facts by the person they belong to."""
-    return lambda who: facts.c.owner == who.person_id
+    return lambda subject: facts.c.owner == subject.person_id
 
 
-def by_deleted_key(deletions: Table, facts: Table) -> Callable[[Who], ColumnElement[bool]]:
+def by_deleted_key(deletions: Table, facts: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
     """Find deletions of facts that are about the person, or of the person."""
 
-    def mine(who: Who) -> ColumnElement[bool]:
-        keys = select(facts.c.key).where(facts.c.vpd == who.vpd, facts.c.owner == who.person_id)
-        return deletions.c.key.in_(keys) | (deletions.c.key == who.person_id)
+    def condition(subject: DataSubject) -> ColumnElement[bool]:
+        keys = select(facts.c.key).where(facts.c.vpd == subject.vpd, facts.c.owner == subject.person_id)
+        return deletions.c.key.in_(keys) | (deletions.c.key == subject.person_id)
 
-    return mine
+    return condition
 
 
-def by_idnumber(table: Table) -> Callable[[Who], ColumnElement[bool]]:
+def by_idnumber(table: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
     """Find rows by the person's LMS idnumber."""
-    return lambda who: table.c.user_idnumber == who.idnumber
+    return lambda subject: table.c.user_idnumber == subject.idnumber
 
 
-async def sections(connection: AsyncConnection, vpd: str, person_id: str, held: Sequence[Held]) -> list[dict[str, Any]]:
+async def export_sections(connection: AsyncConnection, vpd: str, person_id: str, tables: Sequence[PersonalDataTable]) -> list[dict[str, Any]]:
     """Return ``name``, ``about``, ``kept`` and ``rows`` for each table that has rows about the person."""
-    who, found = Who(vpd, person_id), []
-    for one in held:
-        table = one.table
-        columns = [column for column in table.c if column.name not in ("vpd", *one.without)]
-        query = select(*columns).where(table.c.vpd == vpd, one.mine(who)).order_by(*table.primary_key.columns)
-        rows = [_plain(dict(row)) for row in (await connection.execute(query)).mappings()]
+    subject, sections = DataSubject(vpd, person_id), []
+    for source in tables:
+        table = source.table
+        columns = [column for column in table.c if column.name not in ("vpd", *source.excluded_columns)]
+        query = select(*columns).where(table.c.vpd == vpd, source.condition(subject)).order_by(*table.primary_key.columns)
+        rows = [_row_to_json(dict(row)) for row in (await connection.execute(query)).mappings()]
         if rows:
-            found.append({"name": table.name, "about": one.about, "kept": one.kept, "rows": rows})
-    return found
+            sections.append({"name": table.name, "about": source.description, "kept": source.retention, "rows": rows})
+    return sections
 
 
-def with_file(router: APIRouter, service: str, reader: Reader, held: Sequence[Held]) -> APIRouter:
+def add_export_route(router: APIRouter, service: str, reader: TrustReader, tables: Sequence[PersonalDataTable]) -> APIRouter:
     """Return a service's routes plus the subject access export."""
-    both = APIRouter()
-    both.include_router(router)
+    combined = APIRouter()
+    combined.include_router(router)
 
-    @handle(both, common.GET_PERSONAL_DATA, tags=["one person's file"])
+    @handle(combined, common.GET_PERSONAL_DATA, tags=["one person's file"])
     async def get_personal_data(vpd: Vpd, person_id: PersonId) -> dict[str, Any]:
         """Export everything that this service stores about a person, unmasked. Empty tables are left out."""
         async with reader.trust(vpd) as connection:
-            return {"service": service, "sections": await sections(connection, vpd, person_id, held)}
+            return {"service": service, "sections": await export_sections(connection, vpd, person_id, tables)}
 
-    return both
-
-
-def _plain(row: Mapping[str, Any]) -> dict[str, Any]:
-    return {name: _value(value) for name, value in row.items()}
+    return combined
 
 
-def _value(value: Any) -> Any:  # noqa: ANN401 - a column's value, as JSON
+def _row_to_json(row: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: _value_to_json(value) for name, value in row.items()}
+
+
+def _value_to_json(value: Any) -> Any:  # noqa: ANN401 - a column's value, as JSON
     if isinstance(value, datetime | date):
         return value.isoformat()
     if isinstance(value, bytes | memoryview):

@@ -62,7 +62,7 @@ def read(record: Record, kind: type[Struct]) -> Struct:
     try:
         return msgspec.convert(record.fields, kind)
     except msgspec.ValidationError as error:
-        raise RecordError(MessageCode.R902, f"{record.entity}: {_without_values(str(error))}") from error
+        raise RecordError(MessageCode.R902, f"{record.entity}: {_format_decode_error(str(error))}") from error
 
 
 @dataclass(slots=True)
@@ -94,6 +94,6 @@ def sort_out(
     return batch
 
 
-def _without_values(sentence: str) -> str:
+def _format_decode_error(message: str) -> str:
     """Return msgspec's message, which names the column. It quotes values only for enumerations, and we use none."""
-    return sentence.replace("`", "'")
+    return message.replace("`", "'")

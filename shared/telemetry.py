@@ -12,7 +12,7 @@ from typing import Any, Final, TextIO, cast
 
 import structlog
 
-ALLOWED: Final = frozenset(
+ALLOWED_KEYS: Final = frozenset(
     {
         "attempts",
         "code",
@@ -60,10 +60,10 @@ def configure_logging(service: str, level: str = "INFO", *, to: TextIO | None = 
         structlog.contextvars.merge_contextvars,
         structlog.processors.add_log_level,
         structlog.processors.TimeStamper(fmt="iso", utc=True),
-        _only_places_of_exceptions,
+        _redact_exception,
     ]
     structlog.configure(
-        processors=[*shared, _only_allowed, structlog.processors.JSONRenderer()],
+        processors=[*shared, _drop_unlisted_keys, structlog.processors.JSONRenderer()],
         wrapper_class=structlog.make_filtering_bound_logger(logging.getLevelName(level)),
         logger_factory=structlog.WriteLoggerFactory(file=to or _STANDARD_ERROR),
         cache_logger_on_first_use=False,
@@ -93,10 +93,10 @@ class _LibraryHandler(logging.Handler):
     def emit(self, record: logging.LogRecord) -> None:
         log = structlog.get_logger("library")
         error = record.exc_info[0].__name__ if record.exc_info and record.exc_info[0] else ""
-        log.log(max(record.levelno, logging.WARNING), _fixed_part(record.msg), logger=record.name, error=error)
+        log.log(max(record.levelno, logging.WARNING), _message_template(record.msg), logger=record.name, error=error)
 
 
-def _fixed_part(message: object) -> str:
+def _message_template(message: object) -> str:
     """Return the part of a log message that cannot contain values.
 
     asyncio appends failed futures after the first line, and some libraries log an exception object.
@@ -104,11 +104,11 @@ def _fixed_part(message: object) -> str:
     return message.partition("\n")[0][:200] if isinstance(message, str) else type(message).__name__
 
 
-def _only_allowed(_: Any, __: str, entry: MutableMapping[str, Any]) -> MutableMapping[str, Any]:  # noqa: ANN401
-    return {key: value for key, value in entry.items() if key in ALLOWED and value != ""}
+def _drop_unlisted_keys(_: Any, __: str, entry: MutableMapping[str, Any]) -> MutableMapping[str, Any]:  # noqa: ANN401
+    return {key: value for key, value in entry.items() if key in ALLOWED_KEYS and value != ""}
 
 
-def _only_places_of_exceptions(
+def _redact_exception(
     _: Any,  # noqa: ANN401 - structlog's processor signature
     __: str,
     entry: MutableMapping[str, Any],

@@ -18,14 +18,14 @@ from sqlalchemy.exc import TimeoutError as PoolTimeoutError
 from shared import errors
 from shared.errors import BridgeError, TransientError
 
-_VALUES: Final = ("21", "22", "23", "54")
+_DATA_ERROR_CLASSES: Final = ("21", "22", "23", "54")
 """SQLSTATE classes caused by a statement's values.
 
 These are a duplicate key in a batch, invalid data, a constraint violation, and a value that is too large (a key that
 exceeds an index page, or JSON nested too deeply).
 """
 
-_REASONS: Final[tuple[tuple[str, type[TransientError]], ...]] = (
+_ERROR_BY_SQLSTATE: Final[tuple[tuple[str, type[TransientError]], ...]] = (
     ("25006", errors.DatabaseReadOnlyError),
     ("26", errors.DatabasePoolingError),  # no such prepared statement
     ("42P05", errors.DatabasePoolingError),  # a prepared statement of that name exists
@@ -47,18 +47,18 @@ _REASONS: Final[tuple[tuple[str, type[TransientError]], ...]] = (
 """The error class for each SQLSTATE prefix; the first match applies."""
 
 
-_OF_DISKS: Final = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EROFS, errno.EIO})
+_DISK_ERRNOS: Final = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EROFS, errno.EIO})
 
 
-def reason(error: BaseException) -> type[TransientError] | None:
+def classify_error(error: BaseException) -> type[TransientError] | None:
     """Return the kind of transient error, or None if the input caused the error."""
     if isinstance(error, TransientError):
         return type(error)
     if isinstance(error, DBAPIError | PostgresError | DriverError | InternalClientError):
-        return _reason_of_database(error)
+        return _classify_database_error(error)
     if isinstance(error, ssl.SSLCertVerificationError):
         return errors.DatabaseRefusedError
-    if isinstance(error, OSError) and (error.filename is not None or error.errno in _OF_DISKS):
+    if isinstance(error, OSError) and (error.filename is not None or error.errno in _DISK_ERRNOS):
         return errors.StorageUnavailableError
     if isinstance(error, OSError | TimeoutError | PoolTimeoutError | PendingRollbackError):
         return errors.DatabaseUnavailableError
@@ -67,10 +67,10 @@ def reason(error: BaseException) -> type[TransientError] | None:
 
 def is_transient(error: BaseException) -> bool:
     """Return whether a retry can succeed."""
-    return reason(error) is not None
+    return classify_error(error) is not None
 
 
-def is_of_database(error: BaseException) -> bool:
+def is_database_error(error: BaseException) -> bool:
     """Return whether the database failed, rather than another system or a disk.
 
     A lost connection counts as the database's, because clients of other systems wrap theirs in a ``BridgeError``.
@@ -78,15 +78,15 @@ def is_of_database(error: BaseException) -> bool:
     return isinstance(error, DBAPIError | PoolTimeoutError | PendingRollbackError | ConnectionError)
 
 
-def code_of(error: BaseException) -> str:
+def get_error_code(error: BaseException) -> str:
     """Return the code that identifies an error in logs, health checks and metrics."""
     if isinstance(error, BridgeError):
         return error.code
-    found = reason(error)
-    return type(error).__name__ if found is None else found.code
+    error_class = classify_error(error)
+    return type(error).__name__ if error_class is None else error_class.code
 
 
-def said_of(error: BaseException) -> str:
+def safe_log_message(error: BaseException) -> str:
     """Return an error message for the log, without database text or personal data."""
     if isinstance(error, BridgeError):
         return error.sentence
@@ -95,24 +95,24 @@ def said_of(error: BaseException) -> str:
     return ""
 
 
-def sqlstate(error: BaseException) -> str:
+def get_sqlstate(error: BaseException) -> str:
     """Return the SQLSTATE of an error or of any of its causes; empty if there is none."""
-    return next((str(state) for one in _inside(error) if (state := getattr(one, "sqlstate", None))), "")
+    return next((str(state) for cause in _iter_causes(error) if (state := getattr(cause, "sqlstate", None))), "")
 
 
-def _reason_of_database(error: BaseException) -> type[TransientError] | None:
-    state = sqlstate(error)
-    of_values = state.startswith(_VALUES) if state else isinstance(error, IntegrityError | WrappedDataError)
-    if of_values:  # unless the connection broke while the server reported it
+def _classify_database_error(error: BaseException) -> type[TransientError] | None:
+    state = get_sqlstate(error)
+    is_data_error = state.startswith(_DATA_ERROR_CLASSES) if state else isinstance(error, IntegrityError | WrappedDataError)
+    if is_data_error:  # unless the connection broke while the server reported it
         return errors.DatabaseUnavailableError if getattr(error, "connection_invalidated", False) else None
     if not state:
         return errors.DatabaseUnavailableError
-    return next(kind for start, kind in _REASONS if state.startswith(start))
+    return next(kind for start, kind in _ERROR_BY_SQLSTATE if state.startswith(start))
 
 
-def _inside(error: BaseException) -> Iterator[BaseException]:
+def _iter_causes(error: BaseException) -> Iterator[BaseException]:
     """Yield an error and its chain of causes."""
-    found: BaseException | None = error
-    while found is not None:
-        yield found
-        found = getattr(found, "orig", None) or found.__cause__
+    cause: BaseException | None = error
+    while cause is not None:
+        yield cause
+        cause = getattr(cause, "orig", None) or cause.__cause__

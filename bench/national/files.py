@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from sandbox.catalogue import NATIONAL
-from sandbox.esr.format import END_OF_TIME, NEVER, line
+from sandbox.esr.format import END_OF_TIME, NEVER, format_record
 
 HELD: Final = 8
 """Competences a person holds, of the eleven subjects."""
@@ -166,7 +166,7 @@ def _places() -> Iterator[str]:
 
 
 def _line(code: str, **values: object) -> str:
-    return line(code, {name: str(value) for name, value in values.items()}) + "\r\n"
+    return format_record(code, {name: str(value) for name, value in values.items()}) + "\r\n"
 
 
 _PERSON: Final = _line(

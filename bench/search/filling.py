@@ -87,7 +87,7 @@ async def fill(admin: AsyncEngine, letters: int) -> None:
     async with admin.begin() as connection:
         indexes = await _drop_indexes(connection)
         for vpd, number in ((VPD, letters), *((other, letters // 20) for other in OTHERS)):
-            await store.staff_key(connection, vpd)
+            await store.get_or_create_staff_key(connection, vpd)
             await _fill(connection, vpd, number)
         for index in indexes:
             await connection.execute(text(index))

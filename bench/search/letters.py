@@ -13,12 +13,12 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from bench.search.asking import Ask, Question
 from bench.search.filling import PEOPLE, PER_FILE, START, VPD
 from services.console import audit, store, trail
-from services.console.dead_letters.age import oldest
-from services.console.dead_letters.grouping import by_code, groups
-from services.console.dead_letters.search import Search, page
-from services.console.runs.operations import items, listed, shown
-from services.console.trail import Asked as Wanted
-from shared.db.engine import Reader
+from services.console.dead_letters.age import find_oldest
+from services.console.dead_letters.grouping import count_open_by_code, list_groups_by_cause
+from services.console.dead_letters.search import Search, list_page
+from services.console.runs.operations import list_items, list_operations, get_operation
+from services.console.trail import AuditFilter as Wanted
+from shared.db.engine import TrustReader
 
 GROUP: Final = "dead letters"
 DICE: Final = random.Random(1)
@@ -92,7 +92,7 @@ def searches(letters: int) -> dict[str, Callable[[], Search]]:
     }
 
 
-async def questions(reader: Reader, letters: int) -> list[Question]:
+async def questions(reader: TrustReader, letters: int) -> list[Question]:
     """Return everything that is asked about dead letters and plans."""
     now = datetime.now(UTC)
 
@@ -104,7 +104,7 @@ async def questions(reader: Reader, letters: int) -> list[Question]:
         return run
 
     def page_of(search: Callable[[], Search], after: str, connection: AsyncConnection) -> Awaitable[Any]:
-        return page(connection, VPD, search(), now, after=after)
+        return list_page(connection, VPD, search(), now, after=after)
 
     found = {name: partial(page_of, search, "") for name, search in searches(letters).items()}
     async with reader.trust(VPD) as connection:
@@ -120,26 +120,26 @@ async def questions(reader: Reader, letters: int) -> list[Question]:
 def _others(
     now: datetime, plan: int, discard: int
 ) -> Iterator[tuple[str, Callable[[AsyncConnection], Awaitable[Any]]]]:
-    yield "causes", lambda c: groups(c, VPD)
-    yield "causes of what is resolved", lambda c: groups(c, VPD, "resolved")
-    yield "the oldest that is not held", lambda c: oldest(c, VPD, now)
-    yield "how many of each code (Tonight)", lambda c: by_code(c, VPD)
-    yield "one letter", lambda c: store.find(c, VPD, letter())
-    yield "one letter by the beginning of its id", lambda c: store.starting_with(c, VPD, letter()[:8])
-    yield "what was done with one letter", lambda c: audit.read(c, VPD, letter=letter())
-    yield "plans and runs", lambda c: listed(c, VPD, limit=51)
-    yield "a plan of nearly all", lambda c: shown(c, VPD, plan)
-    yield "a discard of a quarter", lambda c: shown(c, VPD, discard)
-    yield "letters of a plan", lambda c: items(c, VPD, plan, after=DICE.randrange(100_000))
-    yield "letters of a plan that failed", lambda c: items(c, VPD, plan, state="failed")
-    yield "letters of a plan in a state that none has", lambda c: items(c, VPD, plan, state="quiet")
-    yield "audit", lambda c: trail.read(c, VPD, Wanted())
-    yield "audit of one person", lambda c: trail.read(c, VPD, Wanted(who="person-3"))
-    yield "audit of one who did little", lambda c: trail.read(c, VPD, Wanted(who="person-rare"))
-    yield "audit of one who did nothing", lambda c: trail.read(c, VPD, Wanted(who="nobody"))
-    yield "audit of a rare deed", lambda c: trail.read(c, VPD, Wanted(deed="link"))
-    yield "audit of a plan", lambda c: audit.read(c, VPD, operation=1)
-    yield "audit of a day", lambda c: trail.read(c, VPD, _wanted_day())
+    yield "causes", lambda c: list_groups_by_cause(c, VPD)
+    yield "causes of what is resolved", lambda c: list_groups_by_cause(c, VPD, "resolved")
+    yield "the oldest that is not held", lambda c: find_oldest(c, VPD, now)
+    yield "how many of each code (Tonight)", lambda c: count_open_by_code(c, VPD)
+    yield "one letter", lambda c: store.find_letter(c, VPD, letter())
+    yield "one letter by the beginning of its id", lambda c: store.find_by_prefix(c, VPD, letter()[:8])
+    yield "what was done with one letter", lambda c: audit.list_actions(c, VPD, letter=letter())
+    yield "plans and runs", lambda c: list_operations(c, VPD, limit=51)
+    yield "a plan of nearly all", lambda c: get_operation(c, VPD, plan)
+    yield "a discard of a quarter", lambda c: get_operation(c, VPD, discard)
+    yield "letters of a plan", lambda c: list_items(c, VPD, plan, after=DICE.randrange(100_000))
+    yield "letters of a plan that failed", lambda c: list_items(c, VPD, plan, state="failed")
+    yield "letters of a plan in a state that none has", lambda c: list_items(c, VPD, plan, state="quiet")
+    yield "audit", lambda c: trail.list_entries(c, VPD, Wanted())
+    yield "audit of one person", lambda c: trail.list_entries(c, VPD, Wanted(who="person-3"))
+    yield "audit of one who did little", lambda c: trail.list_entries(c, VPD, Wanted(who="person-rare"))
+    yield "audit of one who did nothing", lambda c: trail.list_entries(c, VPD, Wanted(who="nobody"))
+    yield "audit of a rare deed", lambda c: trail.list_entries(c, VPD, Wanted(deed="link"))
+    yield "audit of a plan", lambda c: audit.list_actions(c, VPD, operation=1)
+    yield "audit of a day", lambda c: trail.list_entries(c, VPD, _wanted_day())
 
 
 def file_of(number: int) -> str:

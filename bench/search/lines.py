@@ -14,7 +14,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from bench.search.filling import OTHERS, VPD
-from services.ingest.domain import BY_REQUEST
+from services.ingest.domain import HTTP_BATCH_PREFIX
 from shared.accounting import BLOCK, Fate
 
 FILES: Final = 1_500
@@ -150,7 +150,7 @@ async def _fill(connection: AsyncConnection, vpd: str, lines: int, files: int, m
     await connection.execute(text(_FILES), said)
     for statement in (_BLOCKS, _CODES):
         await connection.execute(text(statement), {"vpd": vpd, "whole": TEMPLATES // 2})
-    await connection.execute(text(_SMALL), {"vpd": vpd, "begins": BY_REQUEST, "small": SMALL})
+    await connection.execute(text(_SMALL), {"vpd": vpd, "begins": HTTP_BATCH_PREFIX, "small": SMALL})
     await connection.execute(text(_ROSTER), {"vpd": vpd, "people": PEOPLE})
     for statement in (_ANSWERS, _ALARMS, _REQUESTS):
         await connection.execute(text(statement), {"vpd": vpd})

@@ -14,11 +14,11 @@ from bench.search import letters as dead
 from bench.search.asking import Ask, Question
 from bench.search.filling import PEOPLE, PER_FILE, VPD
 from bench.search.lines import FILES, SMALL, name_of
-from esrbridge.console import pages_within
+from esrbridge.console import create_console_app
 from esrbridge.embedded import Bridge
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.rights import ALL_ROLES, Caller
-from services.console.web.access.sessions import Sessions
+from services.console.web.access.sessions import SessionStore
 from shared.clock import Clock
 
 TRUST: Final = f"/trusts/{VPD}"
@@ -61,8 +61,8 @@ async def routes(bridge: Bridge, lines: int) -> AsyncIterator[list[Question]]:
 @asynccontextmanager
 async def pages(bridge: Bridge, clock: Clock, letters: int) -> AsyncIterator[list[Question]]:
     """Give the console's pages, asked for by somebody who is signed in."""
-    app = pages_within(bridge, clock, DemoAccounts(bridge.config))
-    sessions = Sessions(bridge.components["console"].work.engine, bridge.config.console.session)
+    app = create_console_app(bridge, clock, DemoAccounts(bridge.config))
+    sessions = SessionStore(bridge.components["console"].work.engine, bridge.config.console.session)
     cookie = await sessions.open(Caller("person-1", "A Person", {VPD: frozenset(ALL_ROLES)}))
     way = httpx2.ASGITransport(app)
 

@@ -4,29 +4,29 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, answer, create_target
-from shared.choices import MOST_ROWS
+from esrbridge.commands.options import Now, Trust, Why, run_and_print, create_target
+from shared.choices import MAX_ROWS
 
 app = typer.Typer(no_args_is_help=True, help="Show accounts, decide whose account is whose, release suspensions.")
 
-Where = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of outbound.")]
+TargetArgument = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of outbound.")]
 Person = Annotated[str, typer.Argument(help="ESR's person ID.")]
 
 
 @app.command()
-def show(target: Where, person: Person, trust: Trust = "") -> None:
+def show(target: TargetArgument, person: Person, trust: Trust = "") -> None:
     """Show the status of a person's account: keys, states and codes."""
     from shared.contracts import accounts as contract
 
-    answer(create_target(target, trust).read(contract.GET_ACCOUNT.at(person)))
+    run_and_print(create_target(target, trust).read(contract.GET_ACCOUNT.at(person)))
 
 
 @app.command()
 def waiting(
-    target: Where,
+    target: TargetArgument,
     trust: Trust = "",
     after: Annotated[str, typer.Option("--after", help="Go on after this person ID.")] = "",
-    limit: Annotated[int, typer.Option("--limit", min=1, max=MOST_ROWS, help="How many.")] = MOST_ROWS,
+    limit: Annotated[int, typer.Option("--limit", min=1, max=MAX_ROWS, help="How many.")] = MAX_ROWS,
     warnings: Annotated[
         bool, typer.Option("--warnings", help="List accounts with a substituted value instead.")
     ] = False,
@@ -34,24 +34,24 @@ def waiting(
     """List people whose account is not created yet or was refused, with the reason's code."""
     from shared.contracts import accounts as contract
 
-    answer(create_target(target, trust).read(contract.LIST_ACCOUNTS, after=after, limit=limit, warnings=warnings))
+    run_and_print(create_target(target, trust).read(contract.LIST_ACCOUNTS, after=after, limit=limit, warnings=warnings))
 
 
 @app.command()
 def matches(
-    target: Where,
+    target: TargetArgument,
     trust: Trust = "",
     reveal: Annotated[bool, typer.Option("--reveal", help="Show personal values instead of hiding them.")] = False,
 ) -> None:
     """List people who may already have an account, with the candidate accounts."""
     from shared.contracts import accounts as contract
 
-    answer(create_target(target, trust).read(contract.LIST_MATCHES, reveal=reveal))
+    run_and_print(create_target(target, trust).read(contract.LIST_MATCHES, reveal=reveal))
 
 
 @app.command()
 def link(
-    target: Where,
+    target: TargetArgument,
     person: Person,
     lms_id: Annotated[str, typer.Argument(help="The candidate's key in the LMS, as matches shows it.")],
     why: Why,
@@ -61,53 +61,53 @@ def link(
     """Link an existing account to this person."""
     from shared.contracts import accounts as contract
 
-    bridge = create_target(target, trust, now)
-    answer(bridge.act(contract.DECIDE_MATCH.at(person), who=bridge.who, why=why, decision="link", lms_id=lms_id))
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(contract.DECIDE_MATCH.at(person), who=destination.who, why=why, decision="link", lms_id=lms_id))
 
 
 @app.command()
-def new(target: Where, person: Person, why: Why, trust: Trust = "", now: Now = None) -> None:
+def new(target: TargetArgument, person: Person, why: Why, trust: Trust = "", now: Now = None) -> None:
     """Create a new account for this person, because none of the candidates is theirs."""
     from shared.contracts import accounts as contract
 
-    bridge = create_target(target, trust, now)
-    answer(bridge.act(contract.DECIDE_MATCH.at(person), who=bridge.who, why=why, decision="new"))
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(contract.DECIDE_MATCH.at(person), who=destination.who, why=why, decision="new"))
 
 
 @app.command()
-def undo(target: Where, person: Person, why: Why, trust: Trust = "", now: Now = None) -> None:
+def undo(target: TargetArgument, person: Person, why: Why, trust: Trust = "", now: Now = None) -> None:
     """Undo a link. The account gets its previous idnumber back, and the match needs a decision again."""
     from shared.contracts import accounts as contract
 
-    bridge = create_target(target, trust, now)
-    answer(bridge.act(contract.DECIDE_MATCH.at(person), who=bridge.who, why=why, decision="undo"))
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(contract.DECIDE_MATCH.at(person), who=destination.who, why=why, decision="undo"))
 
 
 @app.command()
 def decisions(
-    target: Where,
+    target: TargetArgument,
     trust: Trust = "",
     subject: Annotated[str, typer.Option("--subject", help="A person ID, or suspensions.")] = "",
     after: Annotated[int, typer.Option("--after", min=0, help="Go on after the decision of this number.")] = 0,
-    limit: Annotated[int, typer.Option("--limit", min=1, max=MOST_ROWS, help="How many.")] = MOST_ROWS,
+    limit: Annotated[int, typer.Option("--limit", min=1, max=MAX_ROWS, help="How many.")] = MAX_ROWS,
 ) -> None:
     """List what rules and operators decided, newest first."""
     from shared.contracts import accounts as contract
 
-    answer(create_target(target, trust).read(contract.LIST_DECISIONS, subject=subject, after=after, limit=limit))
+    run_and_print(create_target(target, trust).read(contract.LIST_DECISIONS, subject=subject, after=after, limit=limit))
 
 
 @app.command()
-def guards(target: Where, trust: Trust = "") -> None:
+def guards(target: TargetArgument, trust: Trust = "") -> None:
     """List the days on which suspensions were held."""
     from shared.contracts import accounts as contract
 
-    answer(create_target(target, trust).read(contract.LIST_GUARD_DAYS))
+    run_and_print(create_target(target, trust).read(contract.LIST_GUARD_DAYS))
 
 
 @app.command()
 def held(
-    target: Where,
+    target: TargetArgument,
     limit: Annotated[int, typer.Option(min=0, max=1000, help="People named.")] = 20,
     trust: Trust = "",
     now: Now = None,
@@ -115,12 +115,12 @@ def held(
     """Show the suspensions on hold: how many, out of how many open accounts, and the first of them."""
     from shared.contracts import accounts as contract
 
-    answer(create_target(target, trust, now).read(contract.GET_SUSPENSIONS, limit=limit))
+    run_and_print(create_target(target, trust, now).read(contract.GET_SUSPENSIONS, limit=limit))
 
 
 @app.command()
 def refuse(
-    target: Where,
+    target: TargetArgument,
     why: Why,
     expected: Annotated[int, typer.Option(min=1, help="How many suspensions you saw waiting.")],
     trust: Trust = "",
@@ -129,13 +129,13 @@ def refuse(
     """Refuse held suspensions; they stay held until their cause is corrected."""
     from shared.contracts import accounts as contract
 
-    bridge = create_target(target, trust, now)
-    answer(bridge.act(contract.REFUSE_SUSPENSIONS, who=bridge.who, why=why, expected=expected))
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(contract.REFUSE_SUSPENSIONS, who=destination.who, why=why, expected=expected))
 
 
 @app.command()
 def release(
-    target: Where,
+    target: TargetArgument,
     why: Why,
     expected: Annotated[int, typer.Option(min=1, help="How many suspensions you saw waiting.")],
     trust: Trust = "",
@@ -144,5 +144,5 @@ def release(
     """Release the suspensions that are on hold."""
     from shared.contracts import accounts as contract
 
-    bridge = create_target(target, trust, now)
-    answer(bridge.act(contract.RELEASE_SUSPENSIONS, who=bridge.who, why=why, expected=expected))
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(contract.RELEASE_SUSPENSIONS, who=destination.who, why=why, expected=expected))

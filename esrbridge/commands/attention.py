@@ -4,14 +4,14 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, answer, create_target, failing
+from esrbridge.commands.options import Now, Trust, Why, run_and_print, create_target, exit_on_error
 from shared.errors import DecisionError
 
-Where = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of console.")]
+TargetArgument = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of console.")]
 
 
 def acknowledge(
-    target: Where,
+    target: TargetArgument,
     kind: Annotated[str, typer.Argument(help="The kind of issue, as `esrbridge status` shows it: answers-odd.")],
     why: Why,
     code: Annotated[str | None, typer.Option(help="Only the issue with this code; otherwise all of the kind.")] = None,
@@ -20,18 +20,18 @@ def acknowledge(
     now: Now = None,
 ) -> None:
     """Accept an issue as it is: it needs no attention until it gets worse."""
-    from shared.attention.matters import What
+    from shared.attention.matters import IssueKind
     from shared.contracts import console as contract
 
-    with failing():
-        if kind not in list(What):
-            raise DecisionError(f"there is no such kind of issue; the kinds are: {', '.join(What)}")
-    bridge, operation = (
+    with exit_on_error():
+        if kind not in list(IssueKind):
+            raise DecisionError(f"there is no such kind of issue; the kinds are: {', '.join(IssueKind)}")
+    destination, operation = (
         create_target(target, trust, now),
         contract.UNACKNOWLEDGE_ISSUE if undo else contract.ACKNOWLEDGE_ISSUE,
     )
-    answer(
-        bridge.run_actions(
-            lambda session: session.fetch_json(operation, who=bridge.who, why=why, what=What(kind), code=code)
+    run_and_print(
+        destination.run_actions(
+            lambda session: session.fetch_json(operation, who=destination.who, why=why, what=IssueKind(kind), code=code)
         )
     )

@@ -5,8 +5,8 @@ from typing import Annotated, Any
 
 import typer
 
-from esrbridge.commands.options import JsonOption, failing, out
-from esrbridge.exit_codes import ATTENTION, FINE
+from esrbridge.commands.options import JsonOption, exit_on_error, print_json
+from esrbridge.exit_codes import ATTENTION, SUCCESS
 
 
 def check(
@@ -19,18 +19,18 @@ def check(
     Lists each error with its file, line and remedy.
     """
     from esrbridge.folder import CONFIG
-    from esrbridge.settings.faults import faults_in
+    from esrbridge.settings.faults import validate_settings
 
-    with failing():
-        trusts, faults = faults_in(path / CONFIG if path.is_dir() else path, secrets=secrets)
+    with exit_on_error():
+        trusts, errors = validate_settings(path / CONFIG if path.is_dir() else path, secrets=secrets)
     if json_:
-        out({"trusts": trusts, "faults": [_told(fault) for fault in faults]})
+        print_json({"trusts": trusts, "faults": [_to_json(error) for error in errors]})
     else:
-        for fault in faults:
-            typer.echo(str(fault))
-        typer.echo(f"trusts: {len(trusts)}, faults: {len(faults)}")
-    raise typer.Exit(ATTENTION if faults else FINE)
+        for error in errors:
+            typer.echo(str(error))
+        typer.echo(f"trusts: {len(trusts)}, faults: {len(errors)}")
+    raise typer.Exit(ATTENTION if errors else SUCCESS)
 
 
-def _told(fault: Any) -> dict[str, Any]:  # noqa: ANN401 - its class is imported lazily
-    return {name: getattr(fault, name) for name in ("file", "line", "place", "text", "remedy")}
+def _to_json(error: Any) -> dict[str, Any]:  # noqa: ANN401 - its class is imported lazily
+    return {name: getattr(error, name) for name in ("file", "line", "place", "text", "remedy")}

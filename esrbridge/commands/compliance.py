@@ -12,33 +12,33 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from esrbridge.commands.options import Now, Trust, awaited, create_target, failing, out
-from shared.choices import MOST_PEOPLE, ComplianceBy, ComplianceStatus
+from esrbridge.commands.options import Now, Trust, run_async, create_target, exit_on_error, print_json
+from shared.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
 from shared.errors import ConfigurationError
 from shared.files import create_private_file
 
 Format = Literal["text", "json", "csv", "xlsx"]
 
-BAR: Final = 24
+BAR_WIDTH: Final = 24
 """In characters."""
 
-WIDTH: Final = 120
+MIN_TABLE_WIDTH: Final = 120
 """The minimum width of a table, however narrow the terminal is."""
 
 _COLOURS: Final = ("green", "yellow", "red")
 _BLOCKS: Final = ("█", "▒", "░")
 _PLAIN: Final = ("#", "=", ".")
-_SHOWN: Final = ("due_30", "due_60", "due_90", "expired", "never")
-_PERSON: Final = (
+_COUNT_COLUMNS: Final = ("due_30", "due_60", "due_90", "expired", "never")
+_PERSON_COLUMNS: Final = (
     "person_id", "name", "employee_number", "organisation", "staff_group", "requirement", "status", "expires_on",
 )  # fmt: skip
 
-Where = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of competency.")]
+TargetArgument = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of competency.")]
 
 
 def compliance(
-    target: Where,
-    by: Annotated[ComplianceBy, typer.Option("--by", help="What the figures are for.")] = "trust",
+    target: TargetArgument,
+    by: Annotated[ComplianceGrouping, typer.Option("--by", help="What the figures are for.")] = "trust",
     list_: Annotated[
         ComplianceStatus | None,
         typer.Option("--list", help="List the people behind the figures, of a status or of several."),
@@ -53,94 +53,94 @@ def compliance(
     output: Annotated[Path | None, typer.Option("--output", help="Write to this file.", dir_okay=False)] = None,
     reveal: Annotated[bool, typer.Option("--reveal", help="List names too.")] = False,
     limit: Annotated[
-        int, typer.Option("--limit", min=1, max=MOST_PEOPLE, help="Rows of a list at most.")
-    ] = MOST_PEOPLE,
+        int, typer.Option("--limit", min=1, max=MAX_COMPLIANCE_ROWS, help="Rows of a list at most.")
+    ] = MAX_COMPLIANCE_ROWS,
     trust: Trust = "",
     now: Now = None,
 ) -> None:
     """Show how many people have their required training, or list who has it and who does not."""
     from shared.contracts import compliance as contract
 
-    with failing():
+    with exit_on_error():
         if form == "xlsx" and output is None:
             raise ConfigurationError("a sheet is written into a file: name it with --output")
-        bridge = create_target(target, trust, now)
+        destination = create_target(target, trust, now)
         filters: dict[str, Any] = {
-            "day": bridge.resolve_day(day),
+            "day": destination.resolve_day(day),
             "organisation": organisation,
             "staff_group": staff_group,
             "subject": subject,
         }
     if list_ is None:
-        report = awaited(bridge.read(contract.GET_STATISTICS, by=by, **filters))
+        report = run_async(destination.read(contract.GET_STATISTICS, by=by, **filters))
     else:
-        report = awaited(bridge.read(contract.LIST_PEOPLE, status=list_, limit=limit, reveal=reveal, **filters))
-    with failing():
-        _tell(report, form, output)
+        report = run_async(destination.read(contract.LIST_PEOPLE, status=list_, limit=limit, reveal=reveal, **filters))
+    with exit_on_error():
+        _write_report(report, form, output)
 
 
-def _tell(said: dict[str, Any], form: Format, output: Path | None) -> None:
+def _write_report(report: dict[str, Any], form: Format, output: Path | None) -> None:
     """Print a report, or write it to a file atomically."""
-    from services.competency.compliance.sheets import as_csv, written_as
+    from services.competency.compliance.sheets import as_csv, export_report
 
     if output is not None:
         part = output.with_name(f".{output.name}.part")
         with create_private_file(part) as export:
-            export.write(written_as(said, form) if form in ("csv", "xlsx") else _as_text(said, form).encode())
+            export.write(export_report(report, form) if form in ("csv", "xlsx") else _render(report, form).encode())
         part.replace(output)
-        typer.echo(f"{output}: {len(said['rows'])} rows")
+        typer.echo(f"{output}: {len(report['rows'])} rows")
     elif form == "csv":
-        typer.echo(as_csv(said), nl=False)
+        typer.echo(as_csv(report), nl=False)
     elif form == "json":
-        out(said)
+        print_json(report)
     else:
-        _show(said, Console(soft_wrap=True, width=max(Console().width, WIDTH)))
+        _print_table(report, Console(soft_wrap=True, width=max(Console().width, MIN_TABLE_WIDTH)))
 
 
-def _as_text(said: dict[str, Any], form: Format) -> str:
+def _render(report: dict[str, Any], form: Format) -> str:
     if form == "json":
-        return json.dumps(said, indent=2)
-    written = io.StringIO()
-    _show(said, Console(file=written, soft_wrap=True, width=WIDTH))
-    return written.getvalue()
+        return json.dumps(report, indent=2)
+    buffer = io.StringIO()
+    _print_table(report, Console(file=buffer, soft_wrap=True, width=MIN_TABLE_WIDTH))
+    return buffer.getvalue()
 
 
-def _show(said: dict[str, Any], screen: Console) -> None:
-    screen.print(_figures_table(said, screen.encoding) if "by" in said else _people_table(said))
+def _print_table(report: dict[str, Any], screen: Console) -> None:
+    screen.print(_build_statistics_table(report, screen.encoding) if "by" in report else _build_people_table(report))
 
 
-def _figures_table(said: dict[str, Any], encoding: str) -> Table:
-    table = Table(title=f"Compliance on {said['day']}", title_justify="left", box=box.SIMPLE_HEAD)
-    table.add_column("" if said["by"] == "trust" else said["by"].replace("-", " "))
-    table.add_column("", min_width=BAR)
-    for heading in ("valid", "required", *_SHOWN, "people", "lacking"):
+def _build_statistics_table(report: dict[str, Any], encoding: str) -> Table:
+    table = Table(title=f"Compliance on {report['day']}", title_justify="left", box=box.SIMPLE_HEAD)
+    table.add_column("" if report["by"] == "trust" else report["by"].replace("-", " "))
+    table.add_column("", min_width=BAR_WIDTH)
+    for heading in ("valid", "required", *_COUNT_COLUMNS, "people", "lacking"):
         table.add_column(heading.replace("_", " "), justify="right")
-    for row in [*said["rows"], {**said["total"], "name": "in all"}]:
-        counts = (row["required"], *(row[one] for one in _SHOWN), row["people"], row["lacking_people"])
+    for row in [*report["rows"], {**report["total"], "name": "in all"}]:
+        counts = (row["required"], *(row[column] for column in _COUNT_COLUMNS), row["people"], row["lacking_people"])
         name = Text(row["name"] or "(not known)")
-        table.add_row(name, bar(row, encoding), f"{row['percent']:.1f} %", *(f"{one:,}" for one in counts))
+        table.add_row(name, draw_bar(row, encoding), f"{row['percent']:.1f} %", *(f"{count:,}" for count in counts))
     return table
 
 
-def bar(row: dict[str, Any], encoding: str) -> Text:
+def draw_bar(row: dict[str, Any], encoding: str) -> Text:
     """Draw the shares that are compliant, expiring within 90 days, and expired or never achieved."""
-    signs = _BLOCKS if encoding.lower().startswith("utf") else _PLAIN
+    characters = _BLOCKS if encoding.lower().startswith("utf") else _PLAIN
     required = row["required"] or 1
-    ends = (round(BAR * row["compliant"] / required), round(BAR * row["valid"] / required), BAR)
+    ends = (round(BAR_WIDTH * row["compliant"] / required), round(BAR_WIDTH * row["valid"] / required), BAR_WIDTH)
     drawn = Text()
     if row["required"]:
-        for sign, colour, start, end in zip(signs, _COLOURS, (0, *ends), ends, strict=False):
+        for sign, colour, start, end in zip(characters, _COLOURS, (0, *ends), ends, strict=False):
             drawn.append(sign * (end - start), style=colour)
     return drawn
 
 
-def _people_table(said: dict[str, Any]) -> Table:
-    named = any("name" in row for row in said["rows"])
-    shown = [one for one in _PERSON if named or one != "name"]
-    title = f"{said['status'].replace('_', ' ')} on {said['day']}: {said['total']:,}, shown: {len(said['rows']):,}"
+def _build_people_table(report: dict[str, Any]) -> Table:
+    named = any("name" in row for row in report["rows"])
+    columns = [column for column in _PERSON_COLUMNS if named or column != "name"]
+    title = f"{report['status'].replace('_', ' ')} on {report['day']}: {report['total']:,}, shown: {len(report['rows']):,}"
     table = Table(title=title, title_justify="left", box=box.SIMPLE_HEAD)
-    for heading in shown:
+    for heading in columns:
         table.add_column(heading.replace("_", " "))
-    for row in said["rows"]:
-        table.add_row(*(Text(str(row[one] or "")) for one in shown))
+    for row in report["rows"]:
+        table.add_row(*(Text(str(row[column] or "")) for column in columns))
     return table

@@ -5,22 +5,22 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import failing, out
+from esrbridge.commands.options import exit_on_error, print_json
 
 
 def asyncapi() -> None:
     """Print the AsyncAPI 3 document of all messages on the broker."""
     from esrbridge.documents.asyncapi import asyncapi as document
 
-    out(document())
+    print_json(document())
 
 
 def openapi(service: Annotated[str, typer.Argument(help="The service, for example ingest.")]) -> None:
     """Print the OpenAPI document of a service's HTTP routes. Needs no database or settings."""
     from esrbridge.documents.openapi import build_openapi
 
-    with failing():
-        out(build_openapi(service))
+    with exit_on_error():
+        print_json(build_openapi(service))
 
 
 def file_formats() -> None:
@@ -34,7 +34,7 @@ def events(folder: Annotated[Path, typer.Argument(help="Where to write the pages
     """Write a Markdown page for each event."""
     from esrbridge.documents.event_pages import write
 
-    with failing():
+    with exit_on_error():
         typer.echo(f"{write(folder)} pages")
 
 

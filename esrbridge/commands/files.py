@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 from rich.console import Console
 
-from esrbridge.commands.options import JsonOption, Now, Trust, Why, answer, awaited, create_target, out
-from shared.choices import MOST_ROWS, PAGE, FileStatus
+from esrbridge.commands.options import JsonOption, Now, Trust, Why, run_and_print, run_async, create_target, print_json
+from shared.choices import MAX_ROWS, DEFAULT_PAGE_SIZE, FileStatus
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
@@ -25,23 +25,23 @@ def list_(
     trust: Trust = "",
     status: Annotated[FileStatus | None, typer.Option("--status", help="Only with this status.")] = None,
     after: Annotated[str, typer.Option("--after", help="Go on after where the last page ended.")] = "",
-    limit: Annotated[int, typer.Option("--limit", min=1, max=MOST_ROWS, help="How many.")] = PAGE,
+    limit: Annotated[int, typer.Option("--limit", min=1, max=MAX_ROWS, help="How many.")] = DEFAULT_PAGE_SIZE,
     json_: JsonOption = False,
 ) -> None:
     """List received files, newest first, with the counts of their records' outcomes."""
     from shared.contracts import ingest as contract
 
-    found = awaited(create_target(target, trust).read(contract.LIST_FILES, status=status, after=after, limit=limit))
+    files = run_async(create_target(target, trust).read(contract.LIST_FILES, status=status, after=after, limit=limit))
     if json_:
-        out(found)
+        print_json(files)
         return
     screen = Console(soft_wrap=True)
-    for file in found:
-        said = ", ".join(f"{number} {group.replace('_', '-')}" for group, number in file["accounted"].items() if number)
-        why = f"{file['code']}: {file['reason']}" if file["code"] else said
-        screen.print(f"{file['name']}  {file['status']}  {file['records']} records  {why}")
-    if len(found) == limit:
-        cursor = "~".join(found[-1][key] for key in ("received_at", "name", "sha256"))
+    for file in files:
+        counts = ", ".join(f"{number} {group.replace('_', '-')}" for group, number in file["accounted"].items() if number)
+        detail = f"{file['code']}: {file['reason']}" if file["code"] else counts
+        screen.print(f"{file['name']}  {file['status']}  {file['records']} records  {detail}")
+    if len(files) == limit:
+        cursor = "~".join(files[-1][key] for key in ("received_at", "name", "sha256"))
         screen.print(f"Older files, if there are any: --after '{cursor}'")
 
 
@@ -50,7 +50,7 @@ def show(target: Target, name: Name, trust: Trust = "") -> None:
     """Show one file: its outcomes, errors and confirmations, and the actions available."""
     from shared.contracts import ingest as contract
 
-    answer(create_target(target, trust).read(contract.GET_FILE.at(name)))
+    run_and_print(create_target(target, trust).read(contract.GET_FILE.at(name)))
 
 
 @app.command()
@@ -58,7 +58,7 @@ def line(target: Target, name: Name, number: Annotated[int, typer.Argument(min=1
     """Show the outcome of one line of a file."""
     from shared.contracts import ingest as contract
 
-    answer(create_target(target, trust).read(contract.GET_LINE.at(name, number)))
+    run_and_print(create_target(target, trust).read(contract.GET_LINE.at(name, number)))
 
 
 @app.command()
@@ -84,8 +84,8 @@ def request(target: Target, why: Why, trust: Trust = "", now: Now = None) -> Non
     """Ask ESR for a full file, timed so that it leaves neither gap nor overlap."""
     from shared.contracts import ingest as contract
 
-    bridge = create_target(target, trust, now)
-    answer(bridge.act(contract.REQUEST_FULL_FILE, who=bridge.who, why=why))
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(contract.REQUEST_FULL_FILE, who=destination.who, why=why))
 
 
 @app.command()
@@ -93,7 +93,7 @@ def requests(target: Target, trust: Trust = "") -> None:
     """List the requests for full files."""
     from shared.contracts import ingest as contract
 
-    answer(create_target(target, trust).read(contract.LIST_FULL_FILE_REQUESTS))
+    run_and_print(create_target(target, trust).read(contract.LIST_FULL_FILE_REQUESTS))
 
 
 @app.command()
@@ -101,7 +101,7 @@ def absent(target: Target, trust: Trust = "") -> None:
     """List the people whom a full file left out and no later file has brought back."""
     from shared.contracts import ingest as contract
 
-    answer(create_target(target, trust).read(contract.LIST_ABSENT_PEOPLE))
+    run_and_print(create_target(target, trust).read(contract.LIST_ABSENT_PEOPLE))
 
 
 @app.command()
@@ -109,20 +109,20 @@ def alarms(target: Target, trust: Trust = "") -> None:
     """List files that arrived late, early or not at all, according to the file calendar."""
     from shared.contracts import ingest as contract
 
-    answer(create_target(target, trust).read(contract.LIST_ALARMS))
+    run_and_print(create_target(target, trust).read(contract.LIST_ALARMS))
 
 
 def _decide(target: str, trust: str, now: datetime | None, action: str, name: str, why: str, sha256: str) -> None:
     """Release, discard or recheck a file. A folder prints the file as it is once the work is done."""
     from shared.contracts import ingest as contract
 
-    bridge = create_target(target, trust, now)
+    destination = create_target(target, trust, now)
 
     async def work(session: "Session") -> object:
         result = await session.fetch_json(
-            contract.FILE_ACTIONS[action].at(name), who=bridge.who, why=why, sha256=sha256
+            contract.FILE_ACTIONS[action].at(name), who=destination.who, why=why, sha256=sha256
         )
         await session.wait_until_idle()
-        return result if bridge.is_remote else await session.fetch_json(contract.GET_FILE.at(name))
+        return result if destination.is_remote else await session.fetch_json(contract.GET_FILE.at(name))
 
-    answer(bridge.run_actions(work))
+    run_and_print(destination.run_actions(work))

@@ -9,9 +9,9 @@ from typing import Annotated, Any, NoReturn
 import typer
 from rich.console import Console
 
-from esrbridge.commands.options import JsonOption, Now, awaited, create_target, failing, out
-from esrbridge.exit_codes import ATTENTION, FINE
-from shared.choices import MOST_FAULTS
+from esrbridge.commands.options import JsonOption, Now, run_async, create_target, exit_on_error, print_json
+from esrbridge.exit_codes import ATTENTION, SUCCESS
+from shared.choices import DEFAULT_MAX_ERRORS
 
 Folder = Annotated[Path, typer.Argument(help="Holds bridge.yaml and a folder per trust.", file_okay=False)]
 
@@ -26,7 +26,7 @@ def once(
     from esrbridge.once import run_once
 
     del until_idle
-    _tell(awaited(run_once(folder, now, Console(soft_wrap=True), bars=not json_)), folder, json_=json_)
+    _print_report(run_async(run_once(folder, now, Console(soft_wrap=True), bars=not json_)), folder, json_=json_)
 
 
 def status(
@@ -39,44 +39,44 @@ def status(
     from esrbridge.targets.address import is_url
 
     if is_url(target):
-        _tell_of_services(target, trust, json_=json_)
+        _report_services(target, trust, json_=json_)
     from esrbridge.folder import clock_at
-    from esrbridge.reports.report import collect
+    from esrbridge.reports.report import collect_report
     from esrbridge.tables import with_tables
 
     folder = Path(target)
-    with failing():
+    with exit_on_error():
         clock = clock_at(now)
-    _tell(awaited(with_tables(folder, clock, partial(collect, vpd=trust))), folder, json_=json_)
+    _print_report(run_async(with_tables(folder, clock, partial(collect_report, vpd=trust))), folder, json_=json_)
 
 
-def _tell_of_services(url: str, trust: str, *, json_: bool) -> NoReturn:
+def _report_services(url: str, trust: str, *, json_: bool) -> NoReturn:
     from shared.contracts import console as contract
 
-    bridge = create_target(url, trust)
+    destination = create_target(url, trust)
     if trust:
-        trusts = {trust: awaited(bridge.read(contract.GET_ATTENTION))}
+        trusts = {trust: run_async(destination.read(contract.GET_ATTENTION))}
     else:
-        trusts = awaited(bridge.read(contract.GET_ALL_ATTENTION))
+        trusts = run_async(destination.read(contract.GET_ALL_ATTENTION))
     needs_attention = any(issues["needs_somebody"] or issues["unread"] for issues in trusts.values())
-    report: dict[str, Any] = {"exit": ATTENTION if needs_attention else FINE, "trusts": trusts}
+    report: dict[str, Any] = {"exit": ATTENTION if needs_attention else SUCCESS, "trusts": trusts}
     if json_:
-        out(report)
+        print_json(report)
     else:
-        from esrbridge.reports.text import show_services
+        from esrbridge.reports.text import print_service_report
 
-        show_services(report, Console(soft_wrap=True), url)
+        print_service_report(report, Console(soft_wrap=True), url)
     raise typer.Exit(report["exit"])
 
 
-def _tell(report: dict[str, Any], folder: Path, *, json_: bool) -> None:
+def _print_report(report: dict[str, Any], folder: Path, *, json_: bool) -> None:
     """Print a report, and exit with its exit code."""
     if json_:
-        out(report)
+        print_json(report)
     else:
-        from esrbridge.reports.text import show
+        from esrbridge.reports.text import print_report
 
-        show(report, Console(soft_wrap=True), str(folder))
+        print_report(report, Console(soft_wrap=True), str(folder))
     raise typer.Exit(report["exit"])
 
 
@@ -85,24 +85,24 @@ def validate(
     profile: Annotated[str, typer.Option(help="A built-in profile or the path of a profile file.")] = "esr-cstf",
     vpd: Annotated[str, typer.Option(help="The trust the file must be for.")] = "",
     json_: JsonOption = False,
-    max_faults: Annotated[int, typer.Option(min=0, help="Faults of a file that --json lists.")] = MOST_FAULTS,
+    max_faults: Annotated[int, typer.Option(min=0, help="Faults of a file that --json lists.")] = DEFAULT_MAX_ERRORS,
 ) -> None:
     """Check files offline without changing anything. Lists each error with its line, column, code and remedy."""
     from rich.progress import Progress
 
-    from esrbridge.validation import JsonOutlet, TextOutlet, validate_path
+    from esrbridge.validation import JsonReporter, TextReporter, validate_path
 
-    screen, told = Console(stderr=True), sys.stdout.isatty()
+    screen, is_terminal = Console(stderr=True), sys.stdout.isatty()
     hidden = json_ or not screen.is_terminal
     # Errors are printed while the progress bar is shown. On a shared terminal, the bar is redrawn below each line.
-    with failing(), Progress(console=screen, transient=True, disable=hidden, redirect_stdout=told) as bars:
+    with exit_on_error(), Progress(console=screen, transient=True, disable=hidden, redirect_stdout=is_terminal) as bars:
         if json_:
-            as_json = JsonOutlet(many=path.is_dir(), max_faults=max_faults)
-            fine = validate_path(path, profile, vpd or None, bars, as_json)
+            as_json = JsonReporter(many=path.is_dir(), max_faults=max_faults)
+            is_valid = validate_path(path, profile, vpd or None, bars, as_json)
             as_json.close()
         else:
-            fine = validate_path(path, profile, vpd or None, bars, TextOutlet())
-    raise typer.Exit(FINE if fine else ATTENTION)
+            is_valid = validate_path(path, profile, vpd or None, bars, TextReporter())
+    raise typer.Exit(SUCCESS if is_valid else ATTENTION)
 
 
 def simulate(
@@ -116,7 +116,7 @@ def simulate(
     """Write ESR files for invented trusts, and a bridge.yaml for them. The same seed gives the same files."""
     from esrbridge.simulation import write_simulation
 
-    with failing():
+    with exit_on_error():
         day = date(start.year, start.month, start.day)
         vpds = write_simulation(folder, trusts=trusts, people=people, days=days, seed=seed, start=day)
     typer.echo(f"{folder}: {len(vpds)} trusts ({', '.join(vpds)}), {people} people each; next: esrbridge once {folder}")
@@ -130,4 +130,4 @@ def demo(
     """Run three nights of an invented trust with a sandbox ESR and a sandbox LMS. Running it again is harmless."""
     from esrbridge.demo import run_demo
 
-    raise typer.Exit(awaited(run_demo(folder, people, seed, Console(soft_wrap=True))))
+    raise typer.Exit(run_async(run_demo(folder, people, seed, Console(soft_wrap=True))))

@@ -7,126 +7,126 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, answer, awaited, create_target, failing, out
-from esrbridge.exit_codes import ATTENTION, FINE
+from esrbridge.commands.options import Now, Trust, Why, run_and_print, run_async, create_target, exit_on_error, print_json
+from esrbridge.exit_codes import ATTENTION, SUCCESS
 from shared.errors import ConfigurationError, DecisionError
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
-    from shared.config.mappings import MappingSet, Row
+    from shared.config.mappings import MappingSet, MappingRow
 
 app = typer.Typer(no_args_is_help=True, help="Show, draft, check, preview, apply and undo mappings.")
 
-Where = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of competency.")]
+TargetArgument = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of competency.")]
 
 
 @app.command()
-def definitions(target: Where, trust: Trust = "") -> None:
+def definitions(target: TargetArgument, trust: Trust = "") -> None:
     """List ESR's competence definitions, with subject and level."""
     from shared.contracts import mappings as contract
 
-    answer(create_target(target, trust).read(contract.LIST_DEFINITIONS))
+    run_and_print(create_target(target, trust).read(contract.LIST_DEFINITIONS))
 
 
 @app.command()
-def certifications(target: Where, trust: Trust = "") -> None:
+def certifications(target: TargetArgument, trust: Trust = "") -> None:
     """List the LMS's certifications, if it reports them (Totara with the plugin), and what is mapped to each."""
     from shared.contracts import mappings as contract
 
-    answer(create_target(target, trust).read(contract.LIST_CERTIFICATIONS))
+    run_and_print(create_target(target, trust).read(contract.LIST_CERTIFICATIONS))
 
 
 @app.command()
-def proposal(target: Where, trust: Trust = "") -> None:
+def proposal(target: TargetArgument, trust: Trust = "") -> None:
     """List unmapped competences, each with a suggested certification and the reason."""
     from shared.contracts import mappings as contract
 
-    answer(create_target(target, trust).read(contract.GET_PROPOSAL))
+    run_and_print(create_target(target, trust).read(contract.GET_PROPOSAL))
 
 
 @app.command()
-def missing(target: Where, trust: Trust = "") -> None:
+def missing(target: TargetArgument, trust: Trust = "") -> None:
     """List the received training that no mapping covers, most frequent first."""
     from shared.contracts import mappings as contract
 
-    answer(create_target(target, trust).read(contract.LIST_UNMAPPED))
+    run_and_print(create_target(target, trust).read(contract.LIST_UNMAPPED))
 
 
 @app.command()
 def explain(
-    target: Where, person_id: Annotated[str, typer.Argument(help="ESR's person ID.")], trust: Trust = ""
+    target: TargetArgument, person_id: Annotated[str, typer.Argument(help="ESR's person ID.")], trust: Trust = ""
 ) -> None:
     """Explain the decisions and dates for all of a person's training."""
     from shared.contracts import competency as contract
 
-    answer(create_target(target, trust).read(contract.LIST_DECISIONS.at(person_id)))
+    run_and_print(create_target(target, trust).read(contract.LIST_DECISIONS.at(person_id)))
 
 
 @app.command()
 def warnings(
-    target: Where,
+    target: TargetArgument,
     trust: Trust = "",
     limit: Annotated[int, typer.Option(min=0, max=1000, help="Warnings listed; all are counted.")] = 100,
 ) -> None:
     """List where ESR and the LMS calculate different dates, for certifications with renewal settings."""
     from shared.contracts import mappings as contract
 
-    answer(create_target(target, trust).read(contract.LIST_WARNINGS, limit=limit))
+    run_and_print(create_target(target, trust).read(contract.LIST_WARNINGS, limit=limit))
 
 
 @app.command()
-def show(target: Where, trust: Trust = "") -> None:
+def show(target: TargetArgument, trust: Trust = "") -> None:
     """Show the active mappings, any scheduled version, and the draft."""
     from shared.contracts import mappings as contract
 
-    answer(create_target(target, trust).read(contract.GET_MAPPINGS))
+    run_and_print(create_target(target, trust).read(contract.GET_MAPPINGS))
 
 
 @app.command()
-def history(target: Where, trust: Trust = "") -> None:
+def history(target: TargetArgument, trust: Trust = "") -> None:
     """List the changes to the mappings, newest first, with who and why."""
     from shared.contracts import mappings as contract
 
-    answer(create_target(target, trust).read(contract.LIST_HISTORY))
+    run_and_print(create_target(target, trust).read(contract.LIST_HISTORY))
 
 
 @app.command("export")
 def export_(
-    target: Where,
+    target: TargetArgument,
     trust: Trust = "",
     version: Annotated[int | None, typer.Option(min=0, help="A version; else the draft, or what is in force.")] = None,
 ) -> None:
     """Print mappings as YAML that import can read."""
-    from shared.config.mappings import as_yaml, from_json
+    from shared.config.mappings import mappings_to_yaml, mappings_from_json
     from shared.contracts import mappings as contract
 
     async def read(session: "Session") -> str:
         if version is None:
-            return as_yaml(await _read_editable(session))
-        return as_yaml(from_json(await session.call(contract.GET_VERSION.at(version))))
+            return mappings_to_yaml(await _read_editable(session))
+        return mappings_to_yaml(mappings_from_json(await session.call(contract.GET_VERSION.at(version))))
 
-    typer.echo(awaited(create_target(target, trust).run_reads(read)), nl=False)
+    typer.echo(run_async(create_target(target, trust).run_reads(read)), nl=False)
 
 
 @app.command("import")
-def import_(target: Where, file: Annotated[Path, typer.Argument(help="YAML.")], why: Why, trust: Trust = "") -> None:
+def import_(target: TargetArgument, file: Annotated[Path, typer.Argument(help="YAML.")], why: Why, trust: Trust = "") -> None:
     """Replace the draft with the content of a file."""
-    from shared.config.mappings import as_json, from_yaml
+    from shared.config.mappings import mappings_to_json, mappings_from_yaml
     from shared.contracts import mappings as contract
     from shared.saved.text import NotTextError, read_text
 
-    with failing():
+    with exit_on_error():
         try:
-            mappings = from_yaml(read_text(file))
+            mappings = mappings_from_yaml(read_text(file))
         except NotTextError:
             raise ConfigurationError(f"{file} is not text; save it as UTF-8") from None
-    bridge = create_target(target, trust)
-    answer(bridge.act(contract.SAVE_DRAFT, who=bridge.who, why=why, content=as_json(mappings)))
+    destination = create_target(target, trust)
+    run_and_print(destination.act(contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(mappings)))
 
 
 @app.command()
 def add(
-    target: Where,
+    target: TargetArgument,
     certification: Annotated[str, typer.Option("--certification", help="Its id number in the LMS.")],
     why: Why,
     competence: Annotated[str, typer.Option("--competence", help="Name as ESR writes it.")] = "",
@@ -143,7 +143,7 @@ def add(
     trust: Trust = "",
 ) -> None:
     """Add one mapping to the draft. A new draft starts from the active mappings."""
-    from shared.config.mappings import from_json
+    from shared.config.mappings import mappings_from_json
 
     row = {
         "competence": competence,
@@ -156,19 +156,19 @@ def add(
         "until": until.date().isoformat() if until else None,
     }
 
-    _edit_draft(target, trust, why, lambda rows: [*rows, *from_json({"mappings": [row]}).mappings])
+    _edit_draft(target, trust, why, lambda rows: [*rows, *mappings_from_json({"mappings": [row]}).mappings])
 
 
 @app.command()
 def remove(
-    target: Where,
+    target: TargetArgument,
     number: Annotated[int, typer.Argument(min=1, help="Number of the mapping in the draft, from 1.")],
     why: Why,
     trust: Trust = "",
 ) -> None:
     """Remove one mapping from the draft. A new draft starts from the active mappings."""
 
-    def remove_row(rows: list["Row"]) -> list["Row"]:
+    def remove_row(rows: list["MappingRow"]) -> list["MappingRow"]:
         if number > len(rows):
             raise DecisionError(f"there are {len(rows)} mappings only")
         return rows[: number - 1] + rows[number:]
@@ -177,27 +177,27 @@ def remove(
 
 
 @app.command()
-def discard(target: Where, why: Why, trust: Trust = "") -> None:
+def discard(target: TargetArgument, why: Why, trust: Trust = "") -> None:
     """Discard the draft."""
     from shared.contracts import mappings as contract
 
-    bridge = create_target(target, trust)
-    answer(bridge.act(contract.DISCARD_DRAFT, who=bridge.who, why=why))
+    destination = create_target(target, trust)
+    run_and_print(destination.act(contract.DISCARD_DRAFT, who=destination.who, why=why))
 
 
 @app.command()
-def check(target: Where, trust: Trust = "", now: Now = None) -> None:
+def check(target: TargetArgument, trust: Trust = "", now: Now = None) -> None:
     """Check the draft, or the active mappings if there is none. The exit code is 1 if there are errors."""
     from shared.contracts import mappings as contract
 
-    found = awaited(create_target(target, trust, now).read(contract.CHECK_DRAFT))
-    out(found)
-    raise typer.Exit(ATTENTION if found["errors"] else FINE)
+    result = run_async(create_target(target, trust, now).read(contract.CHECK_DRAFT))
+    print_json(result)
+    raise typer.Exit(ATTENTION if result["errors"] else SUCCESS)
 
 
 @app.command()
 def preview(
-    target: Where,
+    target: TargetArgument,
     trust: Trust = "",
     limit: Annotated[int, typer.Option(min=0, max=1000, help="Person IDs named for each change.")] = 10,
     now: Now = None,
@@ -205,12 +205,12 @@ def preview(
     """Show who would be affected by applying the draft, and how. Nothing is applied."""
     from shared.contracts import mappings as contract
 
-    answer(create_target(target, trust, now).read(contract.PREVIEW_DRAFT, limit=limit))
+    run_and_print(create_target(target, trust, now).read(contract.PREVIEW_DRAFT, limit=limit))
 
 
 @app.command()
 def apply(
-    target: Where,
+    target: TargetArgument,
     why: Why,
     starts: Annotated[
         datetime | None, typer.Option("--from", formats=["%Y-%m-%d"], help="Business day on which it comes into force.")
@@ -221,39 +221,39 @@ def apply(
     """Make the draft active, today or on a later day."""
     from shared.contracts import mappings as contract
 
-    bridge = create_target(target, trust, now)
-    answer(bridge.act(contract.APPLY_DRAFT, who=bridge.who, why=why, day=starts.date() if starts else None))
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(contract.APPLY_DRAFT, who=destination.who, why=why, day=starts.date() if starts else None))
 
 
 @app.command()
-def undo(target: Where, why: Why, trust: Trust = "", now: Now = None) -> None:
+def undo(target: TargetArgument, why: Why, trust: Trust = "", now: Now = None) -> None:
     """Go back to the previous version, or cancel one that is not active yet."""
     from shared.contracts import mappings as contract
 
-    bridge = create_target(target, trust, now)
-    answer(bridge.act(contract.UNDO_VERSION, who=bridge.who, why=why))
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(contract.UNDO_VERSION, who=destination.who, why=why))
 
 
-def _edit_draft(target: str, trust: str, why: str, change: Callable[[list["Row"]], list["Row"]]) -> None:
-    from shared.config.mappings import as_json
+def _edit_draft(target: str, trust: str, why: str, change: Callable[[list["MappingRow"]], list["MappingRow"]]) -> None:
+    from shared.config.mappings import mappings_to_json
     from shared.contracts import mappings as contract
 
-    bridge = create_target(target, trust)
+    destination = create_target(target, trust)
 
     async def work(session: "Session") -> object:
         current = await _read_editable(session)
         draft = current.model_copy(update={"mappings": tuple(change(list(current.mappings)))})
-        result = await session.fetch_json(contract.SAVE_DRAFT, who=bridge.who, why=why, content=as_json(draft))
+        result = await session.fetch_json(contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(draft))
         await session.wait_until_idle()
         return result
 
-    answer(bridge.run_actions(work))
+    run_and_print(destination.run_actions(work))
 
 
 async def _read_editable(session: "Session") -> "MappingSet":
     """Return the draft, or the active mappings if there is none."""
-    from shared.config.mappings import from_json
+    from shared.config.mappings import mappings_from_json
     from shared.contracts import mappings as contract
 
     mappings = await session.call(contract.GET_MAPPINGS)
-    return from_json(mappings.draft.content if mappings.draft else mappings.in_force)
+    return mappings_from_json(mappings.draft.content if mappings.draft else mappings.in_force)

@@ -9,8 +9,8 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from esrbridge.commands.options import JsonOption, Now, Trust, Why, awaited, create_target, out
-from esrbridge.exit_codes import ATTENTION, FINE
+from esrbridge.commands.options import JsonOption, Now, Trust, Why, run_async, create_target, print_json
+from esrbridge.exit_codes import ATTENTION, SUCCESS
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -21,7 +21,7 @@ app = typer.Typer(no_args_is_help=True, help="See what ran every night, what is 
 Target = Annotated[str, typer.Argument(help="Folder of a one-shot bridge, or the URL of a running service.")]
 Day = Annotated[datetime | None, typer.Option("--day", formats=["%Y-%m-%d"], help="Which day; today, unless said.")]
 
-_SHOWN: Final = ("service", "step", "due", "state", "ended", "result")
+_COLUMNS: Final = ("service", "step", "due", "state", "ended", "result")
 
 
 @app.command()
@@ -29,24 +29,24 @@ def show(target: Target, trust: Trust = "", day: Day = None, json_: JsonOption =
     """Show one day's steps, and the late steps of any day. The exit code is 1 if any are late."""
     from shared.contracts import common as contract
 
-    bridge = create_target(target, trust, now)
+    destination = create_target(target, trust, now)
 
     async def read(session: "Session") -> dict[str, Any]:
-        chosen = bridge.resolve_day(day)
-        services = ("service",) if bridge.is_remote else contract.PIPELINE_SERVICES
+        chosen = destination.resolve_day(day)
+        services = ("service",) if destination.is_remote else contract.PIPELINE_SERVICES
         nights = [await session.fetch_json(contract.GET_NIGHT.on(service), day=chosen) for service in services]
         steps = {key: [step for night in nights for step in night[key]] for key in ("steps", "late")}
         return {"day": chosen.isoformat(), **steps}
 
-    found = awaited(bridge.run_reads(read))
+    night_report = run_async(destination.run_reads(read))
     if json_:
-        out(found)
+        print_json(night_report)
     else:
         screen = Console(soft_wrap=True, width=max(Console().width, 120))
-        screen.print(_table(f"Steps of {found['day']}", found["steps"]))
-        if found["late"]:
-            screen.print(_table("Late", found["late"]))
-    raise typer.Exit(ATTENTION if found["late"] else FINE)
+        screen.print(_build_table(f"Steps of {night_report['day']}", night_report["steps"]))
+        if night_report["late"]:
+            screen.print(_build_table("Late", night_report["late"]))
+    raise typer.Exit(ATTENTION if night_report["late"] else SUCCESS)
 
 
 @app.command()
@@ -61,33 +61,33 @@ def run(
     """Run a step for a day, even if it has already run. The exit code is 1 if it fails."""
     from shared.contracts import common as contract
 
-    bridge = create_target(target, trust, now)
+    destination = create_target(target, trust, now)
 
     async def work(session: "Session") -> list[object]:
-        operation = contract.RUN_STEP.at(step, bridge.resolve_day(day))
+        operation = contract.RUN_STEP.at(step, destination.resolve_day(day))
         services = session.list_services_with_step(step)
         if not services:
             raise ConfigurationError(f"there is no step {step}; 'esrbridge nights show' lists them")
-        results = [await session.fetch_json(operation.on(service), who=bridge.who, why=why) for service in services]
+        results = [await session.fetch_json(operation.on(service), who=destination.who, why=why) for service in services]
         await session.wait_until_idle()
         return results
 
-    found = awaited(bridge.run_actions(work))
-    out(found)
-    raise typer.Exit(ATTENTION if any(one["code"] for one in found) else FINE)
+    outcomes = run_async(destination.run_actions(work))
+    print_json(outcomes)
+    raise typer.Exit(ATTENTION if any(outcome["code"] for outcome in outcomes) else SUCCESS)
 
 
-def _table(title: str, rows: list[dict[str, Any]]) -> Table:
+def _build_table(title: str, rows: list[dict[str, Any]]) -> Table:
     table = Table(title=title, title_justify="left", box=box.SIMPLE_HEAD)
-    for heading in _SHOWN:
+    for heading in _COLUMNS:
         table.add_column(heading)
     for row in rows:
         state = f"{row['state']}{', late' if row['late'] else ''}{' ' + row['code'] if row['code'] else ''}"
         result = ", ".join(f"{number} {what.replace('_', ' ')}" for what, number in row["result"].items())
-        shown = (row["service"], row["step"], _moment(row["due_at"]), state, _moment(row["ended_at"]), result)
-        table.add_row(*(Text(one) for one in shown), style="yellow" if row["late"] else "")
+        cells = (row["service"], row["step"], _format_time(row["due_at"]), state, _format_time(row["ended_at"]), result)
+        table.add_row(*(Text(cell) for cell in cells), style="yellow" if row["late"] else "")
     return table
 
 
-def _moment(said: str | None) -> str:
-    return said[:16].replace("T", " ") if said else ""
+def _format_time(timestamp: str | None) -> str:
+    return timestamp[:16].replace("T", " ") if timestamp else ""

@@ -4,8 +4,8 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import Trust, awaited, create_target, out
-from esrbridge.exit_codes import ATTENTION, FINE
+from esrbridge.commands.options import Trust, run_async, create_target, print_json
+from esrbridge.exit_codes import ATTENTION, SUCCESS
 
 app = typer.Typer(no_args_is_help=True, help="Test the notification channels.")
 
@@ -26,12 +26,12 @@ def send_test(
 
     if hosting and trust:
         raise typer.BadParameter("give --trust or --hosting, not both")
-    bridge, operation = (
+    destination, operation = (
         create_target(target, trust),
         contract.TEST_HOSTING_NOTIFICATIONS if hosting else contract.TEST_NOTIFICATIONS,
     )
-    results = awaited(bridge.run_actions(lambda session: session.fetch_json(operation, who=bridge.who, why="a test")))
-    out(results)
+    results = run_async(destination.run_actions(lambda session: session.fetch_json(operation, who=destination.who, why="a test")))
+    print_json(results)
     if not results:
         typer.echo(f"no channel is configured under '{'console.' if hosting else ''}notify'", err=True)
-    raise typer.Exit(FINE if results and all(result["sent"] for result in results) else ATTENTION)
+    raise typer.Exit(SUCCESS if results and all(result["sent"] for result in results) else ATTENTION)

@@ -38,26 +38,26 @@ def create_target(address: str, trust: str, now: datetime | None = None) -> "Tar
     return Target(address, trust, now)
 
 
-def out(said: Any) -> None:  # noqa: ANN401 - JSON
+def print_json(said: Any) -> None:  # noqa: ANN401 - JSON
     """Print JSON."""
     typer.echo(json.dumps(said, indent=2, default=str))
 
 
-def answer(work: Coroutine[Any, Any, Any]) -> None:
+def run_and_print(work: Coroutine[Any, Any, Any]) -> None:
     """Run a coroutine and print its result as JSON."""
-    out(awaited(work))
+    print_json(run_async(work))
 
 
-def awaited(work: Coroutine[Any, Any, Any]) -> Any:  # noqa: ANN401 - JSON
+def run_async(work: Coroutine[Any, Any, Any]) -> Any:  # noqa: ANN401 - JSON
     """Run a coroutine and return its result. An error ends the command."""
     import asyncio
 
-    with failing():
+    with exit_on_error():
         return asyncio.run(work)
 
 
 @contextmanager
-def failing() -> Iterator[None]:
+def exit_on_error() -> Iterator[None]:
     """Turn any error into a one-line message and exit code 2.
 
     This includes bugs, because exit code 1 means that something needs attention, and a traceback may quote values.
@@ -69,15 +69,15 @@ def failing() -> Iterator[None]:
     except OSError as error:
         _fail(f"{error.filename or 'the system'}: {error.strerror or type(error).__name__}")
     except Exception as error:  # noqa: BLE001 - reported without its text, which may contain personal data
-        from shared.transient import code_of, is_transient
+        from shared.transient import get_error_code, is_transient
 
         if is_transient(error):
-            _fail(f"{code_of(error)}: the database did not do what was asked; docs/codes.md says what to do")
-        _log(error)
+            _fail(f"{get_error_code(error)}: the database did not do what was asked; docs/codes.md says what to do")
+        _log_error(error)
         _fail(f"UNEXPECTED: the program failed ({type(error).__name__}); report it with the line above")
 
 
-def _log(error: Exception) -> None:
+def _log_error(error: Exception) -> None:
     import structlog
 
     from shared.telemetry import configure_logging
@@ -86,6 +86,6 @@ def _log(error: Exception) -> None:
     structlog.get_logger(__name__).error("command failed", exc_info=error)
 
 
-def _fail(sentence: str) -> NoReturn:
-    typer.echo(sentence, err=True)
+def _fail(message: str) -> NoReturn:
+    typer.echo(message, err=True)
     raise typer.Exit(FAILED) from None

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, answer, awaited, create_target, failing
+from esrbridge.commands.options import Now, Trust, Why, run_and_print, run_async, create_target, exit_on_error
 from shared.errors import ConfigurationError
 from shared.files import create_private_file
 
@@ -35,24 +35,24 @@ def file(
     output: Annotated[Path | None, typer.Option("--output", help="Write to this file.", dir_okay=False)] = None,
 ) -> None:
     """Export everything held about one person, values included, for a subject access request."""
-    from services.console.person_file import rows_of
+    from services.console.person_file import iter_values
     from shared.contracts import console as contract
     from shared.spreadsheets import write_csv
 
-    with failing():
+    with exit_on_error():
         if not why.strip():
             raise ConfigurationError("--why needs a reason")
-    bridge = create_target(target, trust)
-    data = awaited(bridge.read(contract.EXPORT_PERSON, who=bridge.who, why=why, person_id=person))
-    with failing():
+    destination = create_target(target, trust)
+    data = run_async(destination.read(contract.EXPORT_PERSON, who=destination.who, why=why, person_id=person))
+    with exit_on_error():
         if not data["services"]:
             raise ConfigurationError("nothing is held of a person with that ID")
         header = ("service", "part", "row", "name", "value")
-        text = json.dumps(data, indent=2) if form == "json" else write_csv([header, *rows_of(data)])
+        text = json.dumps(data, indent=2) if form == "json" else write_csv([header, *iter_values(data)])
     if output is None:
         typer.echo(text)
         return
-    with failing(), create_private_file(output) as export:
+    with exit_on_error(), create_private_file(output) as export:
         export.write(text.encode())
 
 
@@ -72,7 +72,7 @@ def show(
             raise ConfigurationError("nobody of this trust has that person ID or employee number")
         return [await session.fetch_json(contract.GET_PERSON.at(match.person_id), reveal=reveal) for match in matches]
 
-    answer(create_target(target, trust).run_reads(read))
+    run_and_print(create_target(target, trust).run_reads(read))
 
 
 @app.command()
@@ -80,7 +80,7 @@ def due(target: Target, trust: Trust = "", limit: Limit = 100) -> None:
     """List the people whose state changes next by date alone, and on which day."""
     from shared.contracts import people as contract
 
-    answer(create_target(target, trust).read(contract.LIST_DUE_PEOPLE, limit=limit))
+    run_and_print(create_target(target, trust).read(contract.LIST_DUE_PEOPLE, limit=limit))
 
 
 @app.command()
@@ -95,7 +95,7 @@ def duplicates(
     """List records that may be the same person, and which details match."""
     from shared.contracts import people as contract
 
-    answer(
+    run_and_print(
         create_target(target, trust).read(
             contract.LIST_DUPLICATES, state=state, limit=limit, after=after, reveal=reveal
         )
@@ -107,8 +107,8 @@ def same(target: Target, one: PersonId, other: PersonId, why: Why, trust: Trust 
     """Confirm that 2 records are the same person. One of them represents both from now on."""
     from shared.contracts import people as contract
 
-    bridge = create_target(target, trust, now)
-    answer(bridge.act(contract.DECIDE_DUPLICATE.at(one, other), who=bridge.who, why=why, decision="same"))
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(contract.DECIDE_DUPLICATE.at(one, other), who=destination.who, why=why, decision="same"))
 
 
 @app.command()
@@ -116,8 +116,8 @@ def different(target: Target, one: PersonId, other: PersonId, why: Why, trust: T
     """Confirm that 2 records are different people. They are not suggested again."""
     from shared.contracts import people as contract
 
-    bridge = create_target(target, trust, now)
-    answer(bridge.act(contract.DECIDE_DUPLICATE.at(one, other), who=bridge.who, why=why, decision="different"))
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(contract.DECIDE_DUPLICATE.at(one, other), who=destination.who, why=why, decision="different"))
 
 
 @app.command()
@@ -125,8 +125,8 @@ def undo(target: Target, one: PersonId, other: PersonId, why: Why, trust: Trust 
     """Undo the decision about 2 records."""
     from shared.contracts import people as contract
 
-    bridge = create_target(target, trust, now)
-    answer(bridge.act(contract.DECIDE_DUPLICATE.at(one, other), who=bridge.who, why=why, decision="undo"))
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(contract.DECIDE_DUPLICATE.at(one, other), who=destination.who, why=why, decision="undo"))
 
 
 @restriction.command("show")
@@ -134,7 +134,7 @@ def show_restriction(target: Target, trust: Trust = "", limit: Limit = 100, now:
     """Show the active restriction, any pending change in bridge.yaml, and who it would affect."""
     from shared.contracts import people as contract
 
-    answer(create_target(target, trust, now).read(contract.GET_RESTRICTION, limit=limit))
+    run_and_print(create_target(target, trust, now).read(contract.GET_RESTRICTION, limit=limit))
 
 
 @restriction.command("apply")
@@ -142,5 +142,5 @@ def apply_restriction(target: Target, why: Why, trust: Trust = "", now: Now = No
     """Apply the pending restriction in bridge.yaml."""
     from shared.contracts import people as contract
 
-    bridge = create_target(target, trust, now)
-    answer(bridge.act(contract.APPLY_RESTRICTION, who=bridge.who, why=why))
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(contract.APPLY_RESTRICTION, who=destination.who, why=why))

@@ -4,7 +4,7 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, answer, create_target
+from esrbridge.commands.options import Now, Trust, Why, run_and_print, create_target
 
 Where = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of console.")]
 
@@ -14,7 +14,7 @@ def resync(target: Where, why: Why, trust: Trust = "", now: Now = None) -> None:
     from shared.contracts import console as contract
 
     bridge = create_target(target, trust, now)
-    answer(bridge.act(contract.START_FULL_RESYNC, who=bridge.who, why=why))
+    run_and_print(bridge.act(contract.START_FULL_RESYNC, who=bridge.who, why=why))
 
 
 def tell_again(target: Where, why: Why, trust: Trust = "", now: Now = None) -> None:

@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import awaited, failing
+from esrbridge.commands.options import run_async, exit_on_error
 
 
 class ServiceName(StrEnum):
@@ -35,10 +35,10 @@ def migrate(
     from esrbridge.settings.passwords import read_roles, service_passwords
     from shared.db.migrate import migrate_at
 
-    with failing():
+    with exit_on_error():
         url, passwords = service_passwords(os.environ)
         roles = read_roles(os.environ)
-    awaited(migrate_at(url, passwords, roles, take_over=take_over))
+    run_async(migrate_at(url, passwords, roles, take_over=take_over))
     typer.echo("the database is up to date")
 
 
@@ -51,11 +51,11 @@ def forget(
     Reads ESRBRIDGE_ADMIN_DATABASE_URL, as `migrate` does.
     """
     from esrbridge.settings.passwords import administrators_url
-    from shared.db.forgetting import forget_at
+    from shared.db.forgetting import count_or_purge
 
-    with failing():
+    with exit_on_error():
         url = administrators_url(os.environ)
-    rows = awaited(forget_at(url, vpd, remove=yes))
+    rows = run_async(count_or_purge(url, vpd, remove=yes))
     for service, number in rows.items():
         typer.echo(f"{service:<14}{number:>12,}")
     typer.echo(f"rows of trust {vpd} removed" if yes else f"rows of trust {vpd}; --yes removes them, for good")
@@ -66,5 +66,5 @@ def serve(service: ServiceName) -> None:
     from shared.service.runtime import serve as run
 
     module = import_module(f"services.{service.value}.main")
-    with failing():
+    with exit_on_error():
         run(service.value, module.build)

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from services.competency.renewal.warn import Code as RenewalCode
+from services.competency.renewal.warn import RenewalCode
 from shared import errors
 from shared.accounting import REASONS
 from shared.codes import AccountCode, Code, CompletionCode, ConfirmationCode, LmsCode, MessageCode
@@ -25,7 +25,7 @@ _KINDS: Final[tuple[tuple[str, type[Code]], ...]] = (
 
 def advice(code: str) -> str:
     """Return the advice for a code; empty for an unknown code."""
-    return next((one.advice for _, kind in _KINDS for one in kind if one == code), "")
+    return next((item.advice for _, kind in _KINDS for item in kind if item == code), "")
 
 
 def as_markdown() -> str:
@@ -33,18 +33,18 @@ def as_markdown() -> str:
     lines = ["# Codes", "", "Made by `esrbridge codes`. The text of a failure never holds a value from a record.", ""]
     for title, kind in _KINDS:
         lines += [f"## {title}", "", "| Code | Meaning | What to do |", "|---|---|---|"]
-        lines += [f"| {one.value} | {one.meaning} | {one.advice} |" for one in kind]
+        lines += [f"| {item.value} | {item.meaning} | {item.advice} |" for item in kind]
         lines.append("")
     lines += ["## Fates of lines", "", "| Fate | Meaning |", "|---|---|"]
     lines += [f"| {fate.name.lower()} | {reason} |" for fate, reason in REASONS.items()]
     lines += ["", "## Errors of the program", "", "| Code | Passes by itself | Meaning |", "|---|---|---|"]
-    lines += [f"| {one.code} | {'yes' if one.retryable else 'no'} | {_first_sentences(one)} |" for one in _errors()]
+    lines += [f"| {item.code} | {'yes' if item.retryable else 'no'} | {_first_sentences(item)} |" for item in _errors()]
     return "\n".join(lines) + "\n"
 
 
 def _errors() -> list[type[BridgeError]]:
-    found = [one for one in vars(errors).values() if isinstance(one, type) and issubclass(one, BridgeError)]
-    return sorted(found, key=lambda one: one.code)
+    error_types = [item for item in vars(errors).values() if isinstance(item, type) and issubclass(item, BridgeError)]
+    return sorted(error_types, key=lambda item: item.code)
 
 
 def _first_sentences(kind: type[BridgeError]) -> str:

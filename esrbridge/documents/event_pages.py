@@ -19,22 +19,22 @@ INDEX: Final = "README.md"
 _ENVELOPE: Final = {"vpd": "the trust (VPD)", "cause": "the newest file it rests on; effects wait for that file"}
 
 
-def pages() -> dict[str, str]:
+def render_pages() -> dict[str, str]:
     """Return the pages by file name, with an index. ``docs/events`` holds them; a test keeps them equal to these."""
-    told = {f"{name}.md": _page(name, kind) for name, kind in sorted(events.TYPES.items())}
-    return {INDEX: _index(), **told}
+    event_pages = {f"{name}.md": _page(name, kind) for name, kind in sorted(events.TYPES.items())}
+    return {INDEX: _index(), **event_pages}
 
 
 def write(folder: Path) -> int:
     """Write the pages into a folder and return their number. Pages of removed events are deleted."""
     folder.mkdir(parents=True, exist_ok=True)
-    made = pages()
+    rendered = render_pages()
     for path in folder.glob("*.md"):
-        if path.name not in made:
+        if path.name not in rendered:
             path.unlink()
-    for name, text in made.items():
+    for name, text in rendered.items():
         (folder / name).write_text(text, encoding="utf-8")
-    return len(made)
+    return len(rendered)
 
 
 def _index() -> str:
@@ -45,7 +45,7 @@ def _index() -> str:
         "",
         "| Event | Meaning |",
         "|---|---|",
-        *(f"| [{name}]({name}.md) | {_first(kind)} |" for name, kind in sorted(events.TYPES.items())),
+        *(f"| [{name}]({name}.md) | {_summary(kind)} |" for name, kind in sorted(events.TYPES.items())),
     ]
     return "\n".join(lines) + "\n"
 
@@ -58,16 +58,16 @@ def _page(name: str, kind: type[Event]) -> str:
         "",
         inspect.cleandoc(kind.__doc__ or ""),
         "",
-        f"Published by `{service}` on `{EVENTS}` with routing key `{name}`. Heard by {_hearers(name)}.",
+        f"Published by `{service}` on `{EVENTS}` with routing key `{name}`. Heard by {_format_consumers(name)}.",
         "",
         "| Member | Type | Given | Meaning |",
         "|---|---|---|---|",
     ]
     for field in msgspec.structs.fields(kind):
-        given = "always" if field.required else f"else {_default(field)}"
+        presence = "always" if field.required else f"else {_default(field)}"
         meaning = _ENVELOPE.get(field.name) or described.get(field.name, "")
-        lines.append(f"| `{field.encode_name}` | {_type(field.type)} | {given} | {' '.join(meaning.split())} |")
-    for inner in _inner(kind):
+        lines.append(f"| `{field.encode_name}` | {_type(field.type)} | {presence} | {' '.join(meaning.split())} |")
+    for inner in _nested_structs(kind):
         lines += ["", f"## {inner.__name__}", "", inspect.cleandoc(inner.__doc__ or ""), ""]
         lines += ["| Member | Type | Meaning |", "|---|---|---|"]
         docs = _field_docs(inner)
@@ -78,17 +78,17 @@ def _page(name: str, kind: type[Event]) -> str:
     return "\n".join(lines) + "\n"
 
 
-def _first(kind: type[Event]) -> str:
+def _summary(kind: type[Event]) -> str:
     return " ".join((kind.__doc__ or "").split("\n\n")[0].split())
 
 
-def _hearers(name: str) -> str:
-    heard = [
+def _format_consumers(name: str) -> str:
+    consumers = [
         f"`{queue.name}`"
         for queue in QUEUES
-        if any(one.exchange == EVENTS and _matches(one.pattern, name) for one in queue.bindings)
+        if any(item.exchange == EVENTS and _matches(item.pattern, name) for item in queue.bindings)
     ]
-    return ", ".join(heard) if heard else "no queue of this release; anybody may bind one"
+    return ", ".join(consumers) if consumers else "no queue of this release; anybody may bind one"
 
 
 def _matches(pattern: str, name: str) -> bool:
@@ -108,28 +108,28 @@ def _type(kind: Any) -> str:  # noqa: ANN401 - any annotation
     if origin is tuple:
         return f"list of {_type(get_args(kind)[0])}"
     if origin in (Union, types.UnionType):
-        return " or ".join(_type(one) for one in get_args(kind))
+        return " or ".join(_type(item) for item in get_args(kind))
     names = {str: "text", int: "number", bool: "yes or no", type(None): "null"}
     return names.get(kind) or kind.__name__
 
 
-def _inner(kind: type[msgspec.Struct]) -> list[type[msgspec.Struct]]:
+def _nested_structs(kind: type[msgspec.Struct]) -> list[type[msgspec.Struct]]:
     """Return an event's nested structs in order of appearance, except the common ``Cause``."""
-    found: list[type[msgspec.Struct]] = []
-    waiting: list[Any] = [field.type for field in msgspec.structs.fields(kind)]
-    while waiting:
-        one = waiting.pop(0)
-        if get_origin(one) is tuple:
-            waiting.append(get_args(one)[0])
-        elif isinstance(one, type) and issubclass(one, msgspec.Struct) and one not in (*found, events.Cause):
-            found.append(one)
-            waiting += [field.type for field in msgspec.structs.fields(one)]
-    return found
+    structs: list[type[msgspec.Struct]] = []
+    pending: list[Any] = [field.type for field in msgspec.structs.fields(kind)]
+    while pending:
+        item = pending.pop(0)
+        if get_origin(item) is tuple:
+            pending.append(get_args(item)[0])
+        elif isinstance(item, type) and issubclass(item, msgspec.Struct) and item not in (*structs, events.Cause):
+            structs.append(item)
+            pending += [field.type for field in msgspec.structs.fields(item)]
+    return structs
 
 
 def _field_docs(kind: type) -> dict[str, str]:
     """Return the attribute docstring of each field, read from the source."""
-    found: dict[str, str] = {}
+    docs: dict[str, str] = {}
     for base in reversed(kind.__mro__):
         if not base.__module__.startswith(events.__name__):
             continue
@@ -137,5 +137,5 @@ def _field_docs(kind: type) -> dict[str, str]:
             if isinstance(before, ast.AnnAssign) and isinstance(before.target, ast.Name):
                 text = after.value if isinstance(after, ast.Expr) else None
                 if isinstance(text, ast.Constant) and isinstance(text.value, str):
-                    found[before.target.id] = text.value
-    return found
+                    docs[before.target.id] = text.value
+    return docs

@@ -14,7 +14,7 @@ from shared.esr.specification.layout import Column, Kind, RecordLayout
 
 PROFILES: Final = ("esr-cstf", "esr-go-gdw")
 
-_DAY: Final = date(2026, 3, 3)
+_EXAMPLE_DATE: Final = date(2026, 3, 3)
 _NUMBERED: Final = re.compile(r"(.*?)([0-9]+)")
 _FLOWS: Final = {"esr_to_lms": "ESR → LMS", "lms_to_esr": "LMS → ESR"}
 _USES: Final = {
@@ -56,7 +56,7 @@ def _coded(meanings: Mapping[str, str]) -> list[tuple[str, str]]:
 
 def _profile(profile: Profile) -> list[str]:
     origins = "; ".join(f"{what} from {origin}" for what, origin in profile.borrowed_from.items())
-    lines = [f"## Profile `{profile.name}`", "", *_prose(_standing(profile))]
+    lines = [f"## Profile `{profile.name}`", "", *_prose(_describe_status(profile))]
     lines += _prose(f"Borrowed: {origins}.") if origins else []
     lines += ["### Names", "", *_names(profile)]
     lines += ["### Text", "", *_text(profile)]
@@ -68,7 +68,7 @@ def _profile(profile: Profile) -> list[str]:
     return [*lines, "### What is dropped by the parser", "", *_dropped(profile)]
 
 
-def _standing(profile: Profile) -> str:
+def _describe_status(profile: Profile) -> str:
     return (
         f"Version {profile.version}. Standing: **{profile.standing}**. This is a reconstruction by this project from"
         " public material, not an official interface specification."
@@ -92,7 +92,7 @@ def _names(profile: Profile) -> list[str]:
 
 
 def _example(profile: Profile, kind: Kind) -> str:
-    return profile.file_name("999", kind.code, _DAY, profile.names.lowest[kind.code])
+    return profile.file_name("999", kind.code, _EXAMPLE_DATE, profile.names.lowest[kind.code])
 
 
 def _text(profile: Profile) -> list[str]:
@@ -175,31 +175,31 @@ def _records(profile: Profile) -> list[str]:
     lines = []
     for name, layout in layouts.items():
         if len(layout.columns) > 2:
-            said = f"`{layout.routing}`" if layout.routing else "read and checked; nothing uses it"
-            lines += [f"**{name}**, {len(layout.columns)} columns: {said}", "", *_columns(layout)]
-    short = [(f"`{name}`", f"`{one.columns[1].name}`", one.columns[1].form, one.routing or "not used")
-             for name, one in layouts.items() if len(one.columns) == 2]  # fmt: skip
+            description = f"`{layout.routing}`" if layout.routing else "read and checked; nothing uses it"
+            lines += [f"**{name}**, {len(layout.columns)} columns: {description}", "", *_columns(layout)]
+    short = [(f"`{name}`", f"`{item.columns[1].name}`", item.columns[1].form, item.routing or "not used")
+             for name, item in layouts.items() if len(item.columns) == 2]  # fmt: skip
     return [*lines, "Records of two columns, the record type and an id:", "", *_table(
         ("Record", "Id", "Type", "What it is"), short)]  # fmt: skip
 
 
 def _columns(layout: RecordLayout) -> list[str]:
     rows = []
-    for first, columns in _runs(layout.columns):
+    for first, columns in _group_columns(layout.columns):
         last = first + len(columns) - 1
-        one = columns[0]
-        name = _spanned(columns)
-        where = str(first) if first == last else f"{first}–{last}"
-        rows.append((where, name, one.form, one.use, one.list.name if one.list else "", "key" if one.key else ""))
+        column = columns[0]
+        name = _format_span(columns)
+        numbers = str(first) if first == last else f"{first}–{last}"
+        rows.append((numbers, name, column.form, column.use, column.list.name if column.list else "", "key" if column.key else ""))
     return _table(("No.", "Column", "Type", "Use", "List", "Key"), rows)
 
 
-def _spanned(columns: Sequence[Column]) -> str:
+def _format_span(columns: Sequence[Column]) -> str:
     first, last = columns[0].name, columns[-1].name
     return f"`{first}`" if first == last else f"`{first}` … `{last}`"
 
 
-def _runs(columns: Sequence[Column]) -> list[tuple[int, list[Column]]]:
+def _group_columns(columns: Sequence[Column]) -> list[tuple[int, list[Column]]]:
     """Return columns with their numbers, grouping identical numbered ones (``spare_1``, ``spare_2``)."""
     runs: list[tuple[int, list[Column]]] = []
     for number, column in enumerate(columns, start=1):
@@ -211,16 +211,16 @@ def _runs(columns: Sequence[Column]) -> list[tuple[int, list[Column]]]:
 
 
 def _continues(before: Column, column: Column) -> bool:
-    one, two = _NUMBERED.fullmatch(before.name), _NUMBERED.fullmatch(column.name)
-    if one is None or two is None or (one[1], int(one[2]) + 1) != (two[1], int(two[2])):
+    previous_match, current_match = _NUMBERED.fullmatch(before.name), _NUMBERED.fullmatch(column.name)
+    if previous_match is None or current_match is None or (previous_match[1], int(previous_match[2]) + 1) != (current_match[1], int(current_match[2])):
         return False
     return (before.form, before.use, before.list, before.key) == (column.form, column.use, column.list, column.key)
 
 
 def _lists(profile: Profile) -> list[str]:
     rows = [
-        (f"`{name}`", ", ".join(sorted(one.values)), "refused (R104)" if one.closed else "kept with a warning (R109)")
-        for name, one in profile.lists.items()
+        (f"`{name}`", ", ".join(sorted(item.values)), "refused (R104)" if item.closed else "kept with a warning (R109)")
+        for name, item in profile.lists.items()
     ]
     return _table(("List", "Values", "Another value is"), rows)
 
@@ -228,7 +228,7 @@ def _lists(profile: Profile) -> list[str]:
 def _dropped(profile: Profile) -> list[str]:
     rows = []
     for name, layout in profile.records.items():
-        spans = [_spanned(columns) for _, columns in _runs(layout.columns) if columns[0].use == "I"]
+        spans = [_format_span(columns) for _, columns in _group_columns(layout.columns) if columns[0].use == "I"]
         if spans:
             rows.append((f"`{name}`", ", ".join(spans)))
     return _table(("Record", "Columns that may be filled and never leave the parser"), rows)

@@ -7,16 +7,16 @@ from fastapi import FastAPI
 
 from shared.clock import SystemClock
 from shared.config import BridgeConfig
-from shared.db.engine import Reader, make_engine
+from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.errors import ConfigurationError
 from shared.json_types import Json
 from shared.messaging.memory import MemoryBroker
 from shared.service.component import Context
-from shared.service.loops import Loops
-from shared.service.web import make_face
-from shared.settings.follower import Fixed
+from shared.service.loops import ServiceLoops
+from shared.service.web import create_http_app
+from shared.settings.follower import StaticConfigSource
 
 
 def build_openapi(service: str) -> Json:
@@ -30,7 +30,7 @@ def build_offline_app(service: str) -> FastAPI:
         raise ConfigurationError(f'Unknown service "{service}". Choose one of: {", ".join(sorted(SERVICES))}.')
     engine, broker, clock = make_engine("postgresql://unused", name=service), MemoryBroker(), SystemClock()
     config = BridgeConfig.model_validate({"trusts": [{"vpd": "999"}]})
-    work, reader = Work(service, engine, broker, clock), Reader(engine, service)
+    work, reader = UnitOfWorkFactory(service, engine, broker, clock), TrustReader(engine, service)
     context = Context(config, work, broker, clock, reader, files=Path("files"), archive=Path("archive"), embedded=False)
     component = import_module(f"services.{service}.main").build(context)
-    return make_face(context, component, Loops(component, 1.0), Fixed(config), token="")
+    return create_http_app(context, component, ServiceLoops(component, 1.0), StaticConfigSource(config), token="")

@@ -5,8 +5,8 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import failing
-from esrbridge.drill.exercise import SHEET, Draw, begin, check, show, solve
+from esrbridge.commands.options import exit_on_error
+from esrbridge.drill.exercise import TASK_SHEET_FILE, IncidentSelection, begin, check, print_verdicts, solve
 
 
 def drill(
@@ -16,16 +16,16 @@ def drill(
     solve_: Annotated[bool, typer.Option("--solve", help="Clear them as the runbook says, showing how.")] = False,
 ) -> None:
     """Start a drill of 5 incidents for an operator, or check its progress."""
-    with failing():
+    with exit_on_error():
         if solve_:
             typer.echo("\n".join(solve(folder)).replace("FOLDER", str(folder)))
         elif not check_:
-            begin(folder, Draw.of(seed))
-            typer.echo((folder / SHEET).read_text("utf-8"))
+            begin(folder, IncidentSelection.of(seed))
+            typer.echo((folder / TASK_SHEET_FILE).read_text("utf-8"))
             return
-        found = check(folder)
-    show(found)
-    raise typer.Exit(0 if all(verdict.cleared for _, verdict in found) else 1)
+        verdicts = check(folder)
+    print_verdicts(verdicts)
+    raise typer.Exit(0 if all(verdict.cleared for _, verdict in verdicts) else 1)
 
 
 if __name__ == "__main__":

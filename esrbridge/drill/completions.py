@@ -4,49 +4,49 @@ from collections.abc import Mapping
 from typing import Any, ClassVar, Final
 
 from esrbridge.drill.incidents import Files, Incident, Shell, Verdict
-from esrbridge.drill.stage import CERTIFICATION, PROFILE, Place, Seen, at, day
+from esrbridge.drill.stage import CERTIFICATION, PROFILE, DrillTrust, TrustState, at, day
 from shared.esr.writer import write_file
 
 HEADER: Final = "reference,user_idnumber,certification_idnumber,completed_at,expires_on,course_idnumber,method"
 
 
-class _Unloaded(Incident):
+class _MissingCompletions(Incident):
     """Learners' completions are missing from ESR."""
 
-    told_on: ClassVar[int]
+    reported_on: ClassVar[int]
 
-    def __init__(self, place: Place, seed: int) -> None:
+    def __init__(self, place: DrillTrust, seed: int) -> None:
         super().__init__(place, seed)
-        self._learners = self.people[5 : 5 + self.dice.randrange(4, 9)]
+        self._learners = self.people[5 : 5 + self.rng.randrange(4, 9)]
 
     def section(self) -> dict[str, Any]:
         """Return the trust's section of ``bridge.yaml``."""
         return super().section() | {"completions": {"resend_after_days": 1, "resends": 1}}
 
     def afternoon(self, number: int) -> Files:
-        if number != self.told_on:
+        if number != self.reported_on:
             return ()
         done, until = day(number), day(number).replace(year=day(number).year + 2)
         rows = [
-            f"C{place:010},{self.vpd}-{one},{CERTIFICATION},{done}T14:00:00+00:00,{until},FIRE-EL-01,e-Learning"
-            for place, one in enumerate(self._learners, 1)
+            f"C{number_in_file:010},{self.vpd}-{person_id},{CERTIFICATION},{done}T14:00:00+00:00,{until},FIRE-EL-01,e-Learning"
+            for number_in_file, person_id in enumerate(self._learners, 1)
         ]
         name = f"completions_{self.vpd}_{done:%Y%m%d}_00000001.csv"
         return [(name, ("\r\n".join([HEADER, *rows]) + "\r\n").encode())]
 
-    def check(self, seen: Seen) -> Verdict:
+    def check(self, seen: TrustState) -> Verdict:
         """Check that the incident was resolved correctly."""
         verdict = Verdict()
-        newest = _newest(seen)
+        newest = _latest_items(seen)
         number = len(self._learners)
-        verdict.need(not seen.cases, "no completion waits for anybody")
-        again = len(newest) == number and all(one["sent"]["change"] == "resend" for one in newest.values())
-        verdict.need(again, f"all {number} completions were sent again, marked so")
-        files = {one["sent"]["sent_file"] for one in newest.values()}
-        verdict.need(not files & self._before(), "they are in a file that ESR has not had yet")
-        verdict.need(not seen.decided("settle", "withdraw"), "none was given up or withdrawn")
-        verdict.need(seen.settled(), "every line of every file has its fate, and nothing waits")
-        verdict.need_reasons(seen.decided("resend"))
+        verdict.require(not seen.cases, "no completion waits for anybody")
+        all_resent = len(newest) == number and all(item["sent"]["change"] == "resend" for item in newest.values())
+        verdict.require(all_resent, f"all {number} completions were sent again, marked so")
+        files = {item["sent"]["sent_file"] for item in newest.values()}
+        verdict.require(not files & self._earlier_files(), "they are in a file that ESR has not had yet")
+        verdict.require(not seen.find_decisions("settle", "withdraw"), "none was given up or withdrawn")
+        verdict.require(seen.is_complete(), "every line of every file has its fate, and nothing waits")
+        verdict.require_reasons(seen.find_decisions("resend"))
         return verdict
 
     def solve(self, shell: Shell) -> None:
@@ -58,21 +58,21 @@ class _Unloaded(Incident):
             shell.esrbridge("completions", "resend", "FOLDER", *why, *self.trust, *self.now)
         shell.esrbridge("completions", "cases", "FOLDER", *self.trust)
 
-    def _before(self) -> set[str]:
+    def _earlier_files(self) -> set[str]:
         """Return the names of the completion files that were written before the operator came in."""
         return {PROFILE.file_name(self.vpd, "CMP", day(night), seq) for night in range(5) for seq in (1, 2)}
 
 
-def _newest(seen: Seen) -> dict[str, Mapping[str, Any]]:
+def _latest_items(seen: TrustState) -> dict[str, Mapping[str, Any]]:
     """Return the latest item sent for each person's completion."""
-    return {one["sent"]["person_id"]: one for one in sorted(seen.items, key=lambda one: str(one["sent"]["sent_at"]))}
+    return {item["sent"]["person_id"]: item for item in sorted(seen.items, key=lambda item: str(item["sent"]["sent_at"]))}
 
 
-class Silence(_Unloaded):
+class Silence(_MissingCompletions):
     """ESR has confirmed neither the file nor its resend."""
 
     kind: ClassVar[str] = "silence"
-    told_on: ClassVar[int] = 0
+    reported_on: ClassVar[int] = 0
 
     def task(self) -> str:
         """Return the operator's briefing."""
@@ -83,18 +83,18 @@ class Silence(_Unloaded):
         )
 
 
-class Refused(_Unloaded):
+class Refused(_MissingCompletions):
     """ESR refused a whole file."""
 
     kind: ClassVar[str] = "refused"
-    told_on: ClassVar[int] = 2
+    reported_on: ClassVar[int] = 2
 
     def night(self, number: int) -> Files:
         """Return the files that ESR sends in a night."""
-        if number != self.told_on + 1:
+        if number != self.reported_on + 1:
             return super().night(number)
         refused = {
-            "confirmed_file": PROFILE.file_name(self.vpd, "CMP", day(self.told_on), 1),
+            "confirmed_file": PROFILE.file_name(self.vpd, "CMP", day(self.reported_on), 1),
             "file_status": "FAIL",
             "records_read": str(len(self._learners)),
             "records_success": "0",
@@ -104,7 +104,7 @@ class Refused(_Unloaded):
             "message_code": "F009",
             "message_text": "The file was not loaded",
         }
-        answer = write_file(
+        confirmation = write_file(
             PROFILE,
             "CMC",
             vpd=self.vpd,
@@ -115,7 +115,7 @@ class Refused(_Unloaded):
             current_run=at(number, 6),
             records=[("CFH", refused)],
         )
-        return [*super().night(number), (PROFILE.file_name(self.vpd, "CMC", day(number), 1), answer)]
+        return [*super().night(number), (PROFILE.file_name(self.vpd, "CMC", day(number), 1), confirmation)]
 
     def task(self) -> str:
         """Return the operator's briefing."""

@@ -21,79 +21,79 @@ import typer
 import yaml
 
 from esrbridge.cli import app
-from esrbridge.drill.accounts import Leavers, Mistaken
+from esrbridge.drill.accounts import Leavers, MistakenLeavers
 from esrbridge.drill.completions import Refused, Silence
-from esrbridge.drill.files import Gap, Half
+from esrbridge.drill.files import MissingFile, TruncatedFullFile
 from esrbridge.drill.incidents import Incident, Verdict
-from esrbridge.drill.letters import Burst, Poison
-from esrbridge.drill.lms import SECRETS, TOKEN, Barred
-from esrbridge.drill.stage import LAST_NIGHT, MAIL, NOW, Place, at, look
+from esrbridge.drill.letters import FailureBurst, PoisonRecord
+from esrbridge.drill.lms import SECRETS, TOKEN, TokenRejected
+from esrbridge.drill.stage import LAST_NIGHT, MAIL, NOW, DrillTrust, at, read_trust_state
 from esrbridge.embedded import Bridge
 from esrbridge.once import CONFIG, with_bridge
-from esrbridge.reports.report import collect
-from services.console.dead_letters.checking import forget_profiles
+from esrbridge.reports.report import collect_report
+from services.console.dead_letters.checking import clear_profile_cache
 from shared.clock import FixedClock
 from shared.errors import ConfigurationError
 
-KINDS: Final[tuple[type[Incident], ...]] = (Poison, Burst, Gap, Half, Leavers, Mistaken, Silence, Refused, Barred)
-DRAWN: Final = 5
+KINDS: Final[tuple[type[Incident], ...]] = (PoisonRecord, FailureBurst, MissingFile, TruncatedFullFile, Leavers, MistakenLeavers, Silence, Refused, TokenRejected)
+INCIDENT_COUNT: Final = 5
 FIRST_VPD: Final = 951
-DRAW: Final = "drill.json"
-SHEET: Final = "TASKS.md"
+SELECTION_FILE: Final = "drill.json"
+TASK_SHEET_FILE: Final = "TASKS.md"
 """Files in the drill folder: the selected incidents and the task sheet."""
 
-Cleared = list[tuple[Incident, Verdict]]
+IncidentVerdicts = list[tuple[Incident, Verdict]]
 
 
 @dataclass(frozen=True, slots=True)
-class Draw:
+class IncidentSelection:
     """The incidents selected for a drill."""
 
     seed: int
     kinds: tuple[str, ...]
 
     @classmethod
-    def of(cls, seed: int) -> "Draw":
+    def of(cls, seed: int) -> "IncidentSelection":
         """Draw incidents by a seed."""
-        dice = random.Random(seed)  # noqa: S311 - a game
-        return cls(seed, tuple(kind.kind for kind in dice.sample(KINDS, DRAWN)))
+        rng = random.Random(seed)  # noqa: S311 - a game
+        return cls(seed, tuple(kind.kind for kind in rng.sample(KINDS, INCIDENT_COUNT)))
 
     def incidents(self, folder: Path) -> list[Incident]:
         """Return the incidents, each in a trust of its own."""
         known = {kind.kind: kind for kind in KINDS}
-        return [known[kind](Place(folder, str(FIRST_VPD + place)), self.seed) for place, kind in enumerate(self.kinds)]
+        return [known[kind](DrillTrust(folder, str(FIRST_VPD + index)), self.seed) for index, kind in enumerate(self.kinds)]
 
 
-def drawn_in(folder: Path) -> Draw:
+def load_selection(folder: Path) -> IncidentSelection:
     """Return the incident selection stored in a folder. Raises ConfigurationError."""
     try:
-        said = json.loads((folder / DRAW).read_text("utf-8"))
+        stored = json.loads((folder / SELECTION_FILE).read_text("utf-8"))
     except FileNotFoundError:
         raise ConfigurationError(f"{folder} holds no drill; begin one with: python -m esrbridge.drill") from None
-    return Draw(said["seed"], tuple(said["kinds"]))
+    return IncidentSelection(stored["seed"], tuple(stored["kinds"]))
 
 
-def begin(folder: Path, draw: Draw) -> None:
+def begin(folder: Path, draw: IncidentSelection) -> None:
     """Recreate the folder and simulate the nights until the operator arrives."""
     if folder.exists():
-        drawn_in(folder)  # never delete a folder that is not a drill
+        load_selection(folder)  # never delete a folder that is not a drill
         shutil.rmtree(folder)
     incidents = draw.incidents(folder)
     folder.mkdir(parents=True)
-    (folder / DRAW).write_text(json.dumps({"seed": draw.seed, "kinds": draw.kinds}), "utf-8")
-    trusts = {"trusts": [one.section() for one in incidents]}
+    (folder / SELECTION_FILE).write_text(json.dumps({"seed": draw.seed, "kinds": draw.kinds}), "utf-8")
+    trusts = {"trusts": [item.section() for item in incidents]}
     (folder / CONFIG).write_text(yaml.safe_dump(trusts, sort_keys=False), "utf-8")
-    for one in incidents:
-        one.prepare()
-        for name, content in one.mail():
-            one.place.put(MAIL, name, content)
+    for item in incidents:
+        item.prepare()
+        for name, content in item.mail():
+            item.place.put(MAIL, name, content)
     clock = FixedClock(at(0, 6))
 
-    async def live(bridge: Bridge) -> dict[str, Any]:
+    async def simulate_nights(bridge: Bridge) -> dict[str, Any]:
         for night in range(LAST_NIGHT + 1):
             clock.set(at(night, 6, 30))
-            for one in incidents:
-                one.happens(night)
+            for item in incidents:
+                item.before_night(night)
             _deliver(incidents, "from-esr", night)
             await bridge.until_idle(at_once=False)
             if night == LAST_NIGHT:
@@ -104,30 +104,30 @@ def begin(folder: Path, draw: Draw) -> None:
             await bridge.until_idle(at_once=False)
         return {}
 
-    asyncio.run(with_bridge(folder, clock, live))
-    (folder / SHEET).write_text(sheet(folder, incidents), "utf-8")
+    asyncio.run(with_bridge(folder, clock, simulate_nights))
+    (folder / TASK_SHEET_FILE).write_text(render_task_sheet(folder, incidents), "utf-8")
 
 
 def _deliver(incidents: Sequence[Incident], inbox: str, night: int) -> None:
-    for one in incidents:
-        for name, content in one.night(night) if inbox == "from-esr" else one.afternoon(night):
-            one.place.put(inbox, name, content)
+    for item in incidents:
+        for name, content in item.night(night) if inbox == "from-esr" else item.afternoon(night):
+            item.place.put(inbox, name, content)
 
 
-def check(folder: Path) -> Cleared:
+def check(folder: Path) -> IncidentVerdicts:
     """Return every incident with its verdict."""
-    incidents = drawn_in(folder).incidents(folder)
-    found: Cleared = []
+    incidents = load_selection(folder).incidents(folder)
+    verdicts: IncidentVerdicts = []
 
-    async def judge(bridge: Bridge) -> dict[str, Any]:
-        reports = (await collect(bridge))["trusts"]
+    async def check_incidents(bridge: Bridge) -> dict[str, Any]:
+        reports = (await collect_report(bridge))["trusts"]
         for incident in incidents:
-            seen = await look(bridge, incident.place, reports[incident.vpd])
-            found.append((incident, incident.check(seen)))
+            snapshot = await read_trust_state(bridge, incident.place, reports[incident.vpd])
+            verdicts.append((incident, incident.check(snapshot)))
         return {}
 
-    asyncio.run(with_bridge(folder, FixedClock(datetime.fromisoformat(NOW)), judge))
-    return found
+    asyncio.run(with_bridge(folder, FixedClock(datetime.fromisoformat(NOW)), check_incidents))
+    return verdicts
 
 
 class Terminal:
@@ -140,15 +140,15 @@ class Terminal:
     def esrbridge(self, *arguments: str) -> Any:  # noqa: ANN401 - what the command prints
         """Run a command; return what it prints. Raises ConfigurationError when it could not run."""
         self.typed.append(" ".join(["esrbridge", *arguments]))
-        forget_profiles()
-        given = [str(self.folder) if one == "FOLDER" else one for one in arguments]
-        printed, told = io.StringIO(), io.StringIO()
-        with contextlib.redirect_stdout(printed), contextlib.redirect_stderr(told):
-            code = app(given, standalone_mode=False)
+        clear_profile_cache()
+        argv = [str(self.folder) if argument == "FOLDER" else argument for argument in arguments]
+        printed, errors = io.StringIO(), io.StringIO()
+        with contextlib.redirect_stdout(printed), contextlib.redirect_stderr(errors):
+            code = app(argv, standalone_mode=False)
         if code not in (None, 0, 1):
-            raise ConfigurationError(f"esrbridge {' '.join(arguments)}: {told.getvalue().strip()}")
-        said = printed.getvalue()
-        return json.loads(said) if said.startswith(("{", "[")) else said
+            raise ConfigurationError(f"esrbridge {' '.join(arguments)}: {errors.getvalue().strip()}")
+        output = printed.getvalue()
+        return json.loads(output) if output.startswith(("{", "[")) else output
 
     def copy_mail(self, vpd: str) -> None:
         """Copy what was sent to the operator into the trust's ``from-esr``."""
@@ -165,15 +165,15 @@ class Terminal:
 def solve(folder: Path) -> list[str]:
     """Clear every incident as the runbook says; return what was typed."""
     shell = Terminal(folder)
-    for one in drawn_in(folder).incidents(folder):
-        one.solve(shell)
+    for item in load_selection(folder).incidents(folder):
+        item.solve(shell)
     return shell.typed
 
 
-def sheet(folder: Path, incidents: Sequence[Incident]) -> str:
+def render_task_sheet(folder: Path, incidents: Sequence[Incident]) -> str:
     """Return the task sheet."""
     tasks = "\n\n".join(
-        f"## {place}. Trust {one.vpd}\n\n{textwrap.fill(one.task(), 100)}" for place, one in enumerate(incidents, 1)
+        f"## {index}. Trust {item.vpd}\n\n{textwrap.fill(item.task(), 100)}" for index, item in enumerate(incidents, 1)
     )
     return f"""# The drill
 
@@ -191,10 +191,10 @@ Are you done? `python -m esrbridge.drill {folder} --check` tells, and why not. G
 """
 
 
-def show(found: Cleared) -> None:
+def print_verdicts(verdicts: IncidentVerdicts) -> None:
     """Print each incident's verdict and checks."""
-    for one, verdict in found:
-        typer.echo(f"Trust {one.vpd}: {'cleared' if verdict.cleared else 'NOT cleared'}")
-        for holds, sentence in verdict.points:
-            typer.echo(f"  {'yes' if holds else 'NO '}  {sentence}")
-    typer.echo(f"{sum(verdict.cleared for _, verdict in found)} of {len(found)} incidents are cleared.")
+    for item, verdict in verdicts:
+        typer.echo(f"Trust {item.vpd}: {'cleared' if verdict.cleared else 'NOT cleared'}")
+        for passed, message in verdict.points:
+            typer.echo(f"  {'yes' if passed else 'NO '}  {message}")
+    typer.echo(f"{sum(verdict.cleared for _, verdict in verdicts)} of {len(verdicts)} incidents are cleared.")

@@ -3,24 +3,24 @@
 from typing import ClassVar, Final
 
 from esrbridge.drill.incidents import Files, Incident, Shell, Verdict
-from esrbridge.drill.stage import LAST_NIGHT, Place, Seen, everybody
+from esrbridge.drill.stage import LAST_NIGHT, DrillTrust, TrustState, full_file_records
 
-LOST: Final = 3
+LOST_NIGHT: Final = 3
 """The night whose file is lost."""
 
 
-class Gap(Incident):
+class MissingFile(Incident):
     """A file is missing, and those after it wait."""
 
     kind: ClassVar[str] = "gap"
 
     def night(self, number: int) -> Files:
         """Return the files that ESR sends in a night."""
-        return () if number == LOST else super().night(number)
+        return () if number == LOST_NIGHT else super().night(number)
 
     def mail(self) -> Files:
         """Return what others have sent."""
-        return super().night(LOST)
+        return super().night(LOST_NIGHT)
 
     def task(self) -> str:
         """Return the operator's briefing."""
@@ -29,15 +29,15 @@ class Gap(Incident):
             f"one file of theirs was not delivered. They sent it to you by secure mail; it lies in mail/{self.vpd}."
         )
 
-    def check(self, seen: Seen) -> Verdict:
+    def check(self, seen: TrustState) -> Verdict:
         """Check that the incident was resolved correctly."""
         verdict = Verdict()
         files = [seen.file(self.place.feed_name(night, full=night == 0)) for night in range(LAST_NIGHT + 1)]
-        verdict.need(files[LOST]["status"] == "complete", "the missing file was applied")
-        verdict.need(all(one["status"] == "complete" for one in files), "all files after it were applied, too")
-        verdict.need(not any(one["released"] for one in files), "no file was let in before its turn")
-        verdict.need(not seen.did("discard"), "nothing was discarded")
-        verdict.need(seen.settled(), "every line of every file has its fate, and nothing waits")
+        verdict.require(files[LOST_NIGHT]["status"] == "complete", "the missing file was applied")
+        verdict.require(all(item["status"] == "complete" for item in files), "all files after it were applied, too")
+        verdict.require(not any(item["released"] for item in files), "no file was let in before its turn")
+        verdict.require(not seen.find_actions("discard"), "nothing was discarded")
+        verdict.require(seen.is_complete(), "every line of every file has its fate, and nothing waits")
         return verdict
 
     def solve(self, shell: Shell) -> None:
@@ -48,20 +48,20 @@ class Gap(Incident):
         shell.esrbridge("files", "list", "FOLDER", *self.trust)
 
 
-class Half(Incident):
+class TruncatedFullFile(Incident):
     """A full file that omits too many people because its generation was interrupted."""
 
     kind: ClassVar[str] = "half"
 
-    def __init__(self, place: Place, seed: int) -> None:
+    def __init__(self, place: DrillTrust, seed: int) -> None:
         super().__init__(place, seed)
-        self._told = self.dice.randrange(15, 26)
+        self._listed_count = self.rng.randrange(15, 26)
 
     def night(self, number: int) -> Files:
         """Return the files that ESR sends in a night."""
         if number != LAST_NIGHT:
             return super().night(number)
-        return [self.feed(number, everybody(self.people[: self._told]), full=True)]
+        return [self.feed(number, full_file_records(self.people[: self._listed_count]), full=True)]
 
     def task(self) -> str:
         """Return the operator's briefing."""
@@ -71,18 +71,18 @@ class Half(Incident):
             "the interface."
         )
 
-    def check(self, seen: Seen) -> Verdict:
+    def check(self, seen: TrustState) -> Verdict:
         """Check that the incident was resolved correctly."""
         verdict = Verdict()
         half = seen.file(self.place.feed_name(LAST_NIGHT, full=True))
-        verdict.need(half["status"] == "discarded", "the half file is ended without being applied")
-        verdict.need(not half["released"], "it was not let in")
-        asked = [one for one in seen.report["requests"] if one["delivered"]]
-        verdict.need(asked, "a full file was asked for, and the request lies in to-esr")
-        verdict.need(not seen.report["absent"], "nobody counts as left out")
-        verdict.need(not seen.closed(), "no account was closed")
-        verdict.need(seen.settled(), "every line of every file has its fate, and nothing waits")
-        verdict.need_reasons([*seen.did("discard"), *asked])
+        verdict.require(half["status"] == "discarded", "the half file is ended without being applied")
+        verdict.require(not half["released"], "it was not let in")
+        requests = [item for item in seen.report["requests"] if item["delivered"]]
+        verdict.require(requests, "a full file was asked for, and the request lies in to-esr")
+        verdict.require(not seen.report["absent"], "nobody counts as left out")
+        verdict.require(not seen.suspended_person_ids(), "no account was closed")
+        verdict.require(seen.is_complete(), "every line of every file has its fate, and nothing waits")
+        verdict.require_reasons([*seen.find_actions("discard"), *requests])
         return verdict
 
     def solve(self, shell: Shell) -> None:

@@ -7,11 +7,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, ClassVar, Final, Protocol
 
-from esrbridge.drill.stage import NOW, Place, Record, Seen, assignment, everybody, ids, person
+from esrbridge.drill.stage import NOW, DrillTrust, Record, TrustState, assignment, full_file_records, ids, person
 
 Files = Sequence[tuple[str, bytes]]
 
-NOBODYS_REASON: Final = "from the command line"
+DEFAULT_REASON_SUFFIX: Final = "from the command line"
 """The suffix of the default reason, used when the operator gave none."""
 
 
@@ -36,22 +36,22 @@ class Verdict:
 
     points: list[tuple[bool, str]] = field(default_factory=list)
 
-    def need(self, holds: object, sentence: str) -> None:
+    def require(self, condition: object, description: str) -> None:
         """Add a condition."""
-        self.points.append((bool(holds), sentence))
+        self.points.append((bool(condition), description))
 
-    def need_reasons(self, deeds: Sequence[Mapping[str, Any]]) -> None:
+    def require_reasons(self, entries: Sequence[Mapping[str, Any]]) -> None:
         """Require at least one action, each with a reason that the operator gave."""
-        given = [str(one["why"]).strip() for one in deeds]
-        self.need(
-            given and all(why and not why.endswith(NOBODYS_REASON) for why in given),
+        reasons = [str(entry["why"]).strip() for entry in entries]
+        self.require(
+            reasons and all(why and not why.endswith(DEFAULT_REASON_SUFFIX) for why in reasons),
             "what was done is written down, with a reason",
         )
 
     @property
     def cleared(self) -> bool:
         """Whether every check passed."""
-        return all(holds for holds, _ in self.points)
+        return all(is_met for is_met, _ in self.points)
 
 
 class Incident(ABC):
@@ -59,9 +59,9 @@ class Incident(ABC):
 
     kind: ClassVar[str]
 
-    def __init__(self, place: Place, seed: int) -> None:
+    def __init__(self, place: DrillTrust, seed: int) -> None:
         self.place = place
-        self.dice = random.Random(f"{seed}-{self.kind}")  # noqa: S311 - a game
+        self.rng = random.Random(f"{seed}-{self.kind}")  # noqa: S311 - a game
         self.people = ids()
 
     @property
@@ -77,15 +77,15 @@ class Incident(ABC):
         """Create whatever must exist before the first night."""
         self.place.prepare()
 
-    def happens(self, number: int) -> None:
+    def before_night(self, number: int) -> None:
         """Apply any events other than files before a night's files arrive."""
         del number
 
     def night(self, number: int) -> Files:
         """Return the files that ESR sends in a night: on the first the full file, then something small."""
         if number == 0:
-            return [self.feed(0, everybody(self.people), full=True)]
-        return [self.feed(number, self.quiet(number))]
+            return [self.feed(0, full_file_records(self.people), full=True)]
+        return [self.feed(number, self.routine_records(number))]
 
     def afternoon(self, number: int) -> Files:
         """Return the files that the LMS sends on a day."""
@@ -101,7 +101,7 @@ class Incident(ABC):
         """Return the operator's briefing, which describes the symptoms but not the solution."""
 
     @abstractmethod
-    def check(self, seen: Seen) -> Verdict:
+    def check(self, seen: TrustState) -> Verdict:
         """Check that the incident was resolved correctly."""
 
     @abstractmethod
@@ -112,10 +112,10 @@ class Incident(ABC):
         """Return name and bytes of the feed file of a night."""
         return self.place.feed_name(night, full=full), self.place.feed(night, records, full=full)
 
-    def quiet(self, night: int) -> list[Record]:
+    def routine_records(self, night: int) -> list[Record]:
         """Return the records of an uneventful night: one changed first name."""
-        one = self.people[night]
-        return [person(one, first_name=f"Quiet{night}", last_update=f"2026-03-0{3 + night}"), assignment(one)]
+        person_id = self.people[night]
+        return [person(person_id, first_name=f"Quiet{night}", last_update=f"2026-03-0{3 + night}"), assignment(person_id)]
 
     @property
     def trust(self) -> tuple[str, str]:

@@ -6,7 +6,7 @@ from typing import Any, ClassVar, Final
 import msgspec
 
 from esrbridge.drill.incidents import Files, Incident, Shell, Verdict
-from esrbridge.drill.stage import Place, Seen, assignment, ids, person
+from esrbridge.drill.stage import DrillTrust, TrustState, assignment, ids, person
 from services.console import store
 
 LONG_TYPE: Final = "Employee, Community and Primary Care"
@@ -14,22 +14,22 @@ RIGHT: Final = "user_person_type X(80)"
 WRONG: Final = "user_person_type X(20)"
 
 
-class Poison(Incident):
+class PoisonRecord(Incident):
     """An invalid date in one record of a file."""
 
     kind: ClassVar[str] = "poison"
 
-    def __init__(self, place: Place, seed: int) -> None:
+    def __init__(self, place: DrillTrust, seed: int) -> None:
         super().__init__(place, seed)
-        (self._starter,) = ids(1, first=self.dice.randrange(401, 499))
-        self._hired = f"2026-02-{self.dice.randrange(16, 27)}"
+        (self._starter,) = ids(1, first=self.rng.randrange(401, 499))
+        self._hired = f"2026-02-{self.rng.randrange(16, 27)}"
 
     def night(self, number: int) -> Files:
         """Return the files that ESR sends in a night."""
         if number != 3:
             return super().night(number)
         record = person(self._starter, effective_start="2026-03-02", hire_date="2026-02-27", last_update="2026-03-06")
-        name, content = self.feed(3, [*self.quiet(3), record, assignment(self._starter)])
+        name, content = self.feed(3, [*self.routine_records(3), record, assignment(self._starter)])
         return [(name, content.replace(b"20260227", b"20260231"))]  # which no writer of ours would write
 
     def task(self) -> str:
@@ -40,35 +40,35 @@ class Poison(Incident):
             "of this person for weeks."
         )
 
-    def check(self, seen: Seen) -> Verdict:
+    def check(self, seen: TrustState) -> Verdict:
         """Check that the incident was resolved correctly."""
         verdict = Verdict()
-        letter = next(iter(seen.letters))
-        verdict.need(letter.state == "resolved", "the case is closed because its record succeeded")
-        verdict.need(letter.outcome == "applied", "the record was applied")
-        verdict.need(_fields(letter).get("hire_date") == self._hired, "it has the hire date of the contract")
-        verdict.need(str(self._starter) in seen.accounts, "the new starter has an account")
-        verdict.need(seen.settled(), "every line of every file has its fate, and nothing waits")
-        verdict.need_reasons(seen.did("edit", "replay"))
+        dead_letter = next(iter(seen.letters))
+        verdict.require(dead_letter.state == "resolved", "the case is closed because its record succeeded")
+        verdict.require(dead_letter.outcome == "applied", "the record was applied")
+        verdict.require(_fields(dead_letter).get("hire_date") == self._hired, "it has the hire date of the contract")
+        verdict.require(str(self._starter) in seen.accounts, "the new starter has an account")
+        verdict.require(seen.is_complete(), "every line of every file has its fate, and nothing waits")
+        verdict.require_reasons(seen.find_actions("edit", "replay"))
         return verdict
 
     def solve(self, shell: Shell) -> None:
         """Clear it by the runbook."""
-        (letter,) = shell.esrbridge("dead", "list", "FOLDER", *self.trust, "--json")
-        shell.esrbridge("dead", "show", "FOLDER", letter["id"], *self.trust)
-        mended = ("--set", f"hire_date={self._hired}", "--why", "date as in the contract", "--replay")
-        shell.esrbridge("dead", "edit", "FOLDER", letter["id"], *mended, *self.trust, *self.now)
-        shell.esrbridge("dead", "show", "FOLDER", letter["id"], *self.trust)
+        (dead_letter,) = shell.esrbridge("dead", "list", "FOLDER", *self.trust, "--json")
+        shell.esrbridge("dead", "show", "FOLDER", dead_letter["id"], *self.trust)
+        edit_options = ("--set", f"hire_date={self._hired}", "--why", "date as in the contract", "--replay")
+        shell.esrbridge("dead", "edit", "FOLDER", dead_letter["id"], *edit_options, *self.trust, *self.now)
+        shell.esrbridge("dead", "show", "FOLDER", dead_letter["id"], *self.trust)
 
 
-class Burst(Incident):
+class FailureBurst(Incident):
     """Dozens of valid records are rejected by a mistake in the trust's own profile."""
 
     kind: ClassVar[str] = "burst"
 
-    def __init__(self, place: Place, seed: int) -> None:
+    def __init__(self, place: DrillTrust, seed: int) -> None:
         super().__init__(place, seed)
-        self._concerned = self.people[10 : 10 + self.dice.randrange(16, 29)]
+        self._affected = self.people[10 : 10 + self.rng.randrange(16, 29)]
         self._profile = f"esr-{place.vpd}.yaml"
 
     def section(self) -> dict[str, Any]:
@@ -86,7 +86,7 @@ class Burst(Incident):
         if number != 4:
             return super().night(number)
         return [
-            self.feed(4, [person(one, user_person_type=LONG_TYPE, last_update="2026-03-07") for one in self._concerned])
+            self.feed(4, [person(person_id, user_person_type=LONG_TYPE, last_update="2026-03-07") for person_id in self._affected])
         ]
 
     def task(self) -> str:
@@ -98,17 +98,17 @@ class Burst(Incident):
             f"own, {self._profile} in the drill's folder, and yours to change."
         )
 
-    def check(self, seen: Seen) -> Verdict:
+    def check(self, seen: TrustState) -> Verdict:
         """Check that the incident was resolved correctly."""
         verdict = Verdict()
-        outcomes = [(letter.state, letter.outcome) for letter in seen.letters]
-        wanted = [("resolved", "applied")] * len(self._concerned)
-        verdict.need(outcomes == wanted, f"all {len(wanted)} records were applied, and their cases closed by that")
-        as_sent = all(_fields(letter).get("user_person_type") == LONG_TYPE for letter in seen.letters)
-        verdict.need(as_sent, "they say what ESR sent: what is right was not edited away")
-        verdict.need(not seen.did("discard", "plan discard"), "nothing was discarded")
-        verdict.need(seen.settled(), "every line of every file has its fate, and nothing waits")
-        verdict.need_reasons(seen.did("plan replay", "replay"))
+        outcomes = [(dead_letter.state, dead_letter.outcome) for dead_letter in seen.letters]
+        expected = [("resolved", "applied")] * len(self._affected)
+        verdict.require(outcomes == expected, f"all {len(expected)} records were applied, and their cases closed by that")
+        as_sent = all(_fields(dead_letter).get("user_person_type") == LONG_TYPE for dead_letter in seen.letters)
+        verdict.require(as_sent, "they say what ESR sent: what is right was not edited away")
+        verdict.require(not seen.find_actions("discard", "plan discard"), "nothing was discarded")
+        verdict.require(seen.is_complete(), "every line of every file has its fate, and nothing waits")
+        verdict.require_reasons(seen.find_actions("plan replay", "replay"))
         return verdict
 
     def solve(self, shell: Shell) -> None:
@@ -124,5 +124,5 @@ class Burst(Incident):
         shell.esrbridge("dead", "runs", "FOLDER", number, *self.trust)
 
 
-def _fields(letter: store.AnyRow) -> dict[str, str]:
-    return msgspec.json.decode(store.message_of(letter).body, type=dict[str, str])
+def _fields(dead_letter: store.AnyRow) -> dict[str, str]:
+    return msgspec.json.decode(store.decode_current(dead_letter).body, type=dict[str, str])

@@ -4,23 +4,23 @@ from pathlib import Path
 from typing import Any, ClassVar, Final
 
 from esrbridge.drill.incidents import Files, Incident, Shell, Verdict
-from esrbridge.drill.stage import LAST_NIGHT, Place, Seen, assignment, ids, person
-from esrbridge.lms import ACCEPTED
+from esrbridge.drill.stage import LAST_NIGHT, DrillTrust, TrustState, assignment, ids, person
+from esrbridge.lms import TOKEN_FILE_SUFFIX
 
 SECRETS: Final = "secrets"
 TOKEN: Final = "lms-token"  # noqa: S105 - a file's name
 """The file in the mail in which the new token stands."""
 
 
-class Barred(Incident):
+class TokenRejected(Incident):
     """The LMS refuses the bridge's token: it was replaced there."""
 
     kind: ClassVar[str] = "barred"
 
-    def __init__(self, place: Place, seed: int) -> None:
+    def __init__(self, place: DrillTrust, seed: int) -> None:
         super().__init__(place, seed)
-        self._old, self._new = (f"invented-{self.dice.getrandbits(64):016x}" for _ in range(2))
-        self._starters = ids(self.dice.randrange(3, 9), first=101)
+        self._old, self._new = (f"invented-{self.rng.getrandbits(64):016x}" for _ in range(2))
+        self._starters = ids(self.rng.randrange(3, 9), first=101)
 
     @property
     def _secret(self) -> Path:
@@ -36,22 +36,22 @@ class Barred(Incident):
         super().prepare()
         self._secret.parent.mkdir(exist_ok=True)
         self._secret.write_text(self._old, "utf-8")
-        self._accepts(self._old)
+        self._set_accepted_token(self._old)
 
-    def happens(self, number: int) -> None:
+    def before_night(self, number: int) -> None:
         """Rotate the LMS's token before the last night."""
         if number == LAST_NIGHT:
-            self._accepts(self._new)
+            self._set_accepted_token(self._new)
 
-    def _accepts(self, token: str) -> None:
-        self.place.lms.with_suffix(ACCEPTED).write_text(token, "utf-8")
+    def _set_accepted_token(self, token: str) -> None:
+        self.place.lms.with_suffix(TOKEN_FILE_SUFFIX).write_text(token, "utf-8")
 
     def night(self, number: int) -> Files:
         """Return the files that ESR sends in a night."""
         if number != LAST_NIGHT:
             return super().night(number)
-        new = [record for one in self._starters for record in (person(one), assignment(one))]
-        return [self.feed(number, [*self.quiet(number), *new])]
+        new = [record for person_id in self._starters for record in (person(person_id), assignment(person_id))]
+        return [self.feed(number, [*self.routine_records(number), *new])]
 
     def mail(self) -> Files:
         """Return what others have sent."""
@@ -65,19 +65,19 @@ class Barred(Incident):
             f"every year, and the new one for you lies in mail/{self.vpd}. Nobody is to make accounts by hand."
         )
 
-    def check(self, seen: Seen) -> Verdict:
+    def check(self, seen: TrustState) -> Verdict:
         """Check that the incident was resolved correctly."""
         verdict = Verdict()
-        wanted = {str(one) for one in (*self.people, *self._starters)}
-        verdict.need(wanted <= seen.accounts.keys(), "everybody who is new has an account")
-        verdict.need(not seen.closed(), "no account was closed")
-        verdict.need(self._secret.read_text("utf-8").strip() == self._new, "the bridge holds the new secret")
-        accepts = self.place.lms.with_suffix(ACCEPTED)
-        verdict.need(
-            accepts.exists() and accepts.read_text("utf-8").strip() == self._new,
+        expected = {str(person_id) for person_id in (*self.people, *self._starters)}
+        verdict.require(expected <= seen.accounts.keys(), "everybody who is new has an account")
+        verdict.require(not seen.suspended_person_ids(), "no account was closed")
+        verdict.require(self._secret.read_text("utf-8").strip() == self._new, "the bridge holds the new secret")
+        token_file = self.place.lms.with_suffix(TOKEN_FILE_SUFFIX)
+        verdict.require(
+            token_file.exists() and token_file.read_text("utf-8").strip() == self._new,
             "the learning system was left as it is",
         )
-        verdict.need(seen.settled(), "every line of every file has its fate, and nothing waits")
+        verdict.require(seen.is_complete(), "every line of every file has its fate, and nothing waits")
         return verdict
 
     def solve(self, shell: Shell) -> None:

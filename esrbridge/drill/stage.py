@@ -17,8 +17,8 @@ from sandbox.lms.site import SandboxLms
 from services.confirmations import store as confirmations
 from services.console import audit, store
 from services.ingest.schema import ACTIONS as FILE_ACTIONS
-from services.outbound.accounts.desk import decisions
-from services.outbound.towards_esr.desk import open_cases
+from services.outbound.accounts.desk import list_decisions
+from services.outbound.towards_esr.desk import list_open_cases
 from shared.esr.profile import load_profile
 from shared.esr.writer import write_file
 
@@ -49,7 +49,7 @@ def at(night: int, hour: int, minute: int = 0) -> datetime:
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class DrillTrust:
     """One drill trust and the location of its files."""
 
     folder: Path
@@ -86,16 +86,16 @@ class Place:
 
     def correction(self, records: Iterable[Record]) -> tuple[str, bytes]:
         """Return name and bytes of a second file of the last day, made that morning."""
-        number, made = LAST_NIGHT + 2, at(LAST_NIGHT, 10)
+        number, created_at = LAST_NIGHT + 2, at(LAST_NIGHT, 10)
         content = write_file(
             PROFILE,
             "CSC",
             vpd=self.vpd,
             date=day(LAST_NIGHT),
             seq=number,
-            created=made,
+            created=created_at,
             previous_run=at(LAST_NIGHT, 0),
-            current_run=made,
+            current_run=created_at,
             records=records,
         )
         return PROFILE.file_name(self.vpd, "CSC", day(LAST_NIGHT), number), content
@@ -116,7 +116,7 @@ class Place:
 
 def ids(number: int = 40, first: int = 1) -> list[int]:
     """Return person IDs."""
-    return [7_000_000 + one for one in range(first, first + number)]
+    return [7_000_000 + offset for offset in range(first, first + number)]
 
 
 def person(person_id: int, **columns: str) -> Record:
@@ -150,7 +150,7 @@ def assignment(person_id: int) -> Record:
     }
 
 
-def everybody(people: Sequence[int]) -> list[Record]:
+def full_file_records(people: Sequence[int]) -> list[Record]:
     """Return the records of a full file for these people."""
     competence = {
         "competence_id": "3100001",
@@ -160,16 +160,16 @@ def everybody(people: Sequence[int]) -> list[Record]:
         "renewal_period_frequency": "2",
         "renewal_period_units": "Year",
     }
-    return [("CDA", competence), *(record for one in people for record in (person(one), assignment(one)))]
+    return [("CDA", competence), *(record for person_id in people for record in (person(person_id), assignment(person_id)))]
 
 
 @dataclass(frozen=True, slots=True)
-class Seen:
+class TrustState:
     """The observed state of one trust. ``accounts`` are its LMS accounts, by person ID."""
 
     report: Mapping[str, Any]
     letters: Sequence[store.AnyRow]
-    deeds: Sequence[Mapping[str, Any]]
+    audit_events: Sequence[Mapping[str, Any]]
     decisions: Sequence[Mapping[str, Any]]
     cases: Sequence[Mapping[str, Any]]
     items: Sequence[Mapping[str, Any]]
@@ -178,38 +178,38 @@ class Seen:
     def file(self, name: str) -> Mapping[str, Any]:
         """Return a file's status, or a placeholder if it was not received."""
         none = {"status": "not there", "code": "", "released": False}
-        return next((one for one in self.report["files"] if one["name"] == name), none)
+        return next((item for item in self.report["files"] if item["name"] == name), none)
 
-    def settled(self) -> bool:
+    def is_complete(self) -> bool:
         """Whether every line of every file has an outcome, with no pending file, dead letter or parked line."""
-        ended = all(one["status"] in ("complete", "discarded") for one in self.report["files"])
+        ended = all(item["status"] in ("complete", "discarded") for item in self.report["files"])
         return ended and not self.report["dead_letters"] and not self.report["parked"]
 
-    def did(self, *actions: str) -> list[Mapping[str, Any]]:
+    def find_actions(self, *actions: str) -> list[Mapping[str, Any]]:
         """Return the operator's actions on files or dead letters."""
-        return [one for one in self.deeds if one["action"] in actions]
+        return [item for item in self.audit_events if item["action"] in actions]
 
-    def decided(self, *words: str) -> list[Mapping[str, Any]]:
+    def find_decisions(self, *words: str) -> list[Mapping[str, Any]]:
         """Return the operator's decisions on accounts or completions."""
-        return [one for one in self.decisions if one["decision"] in words]
+        return [item for item in self.decisions if item["decision"] in words]
 
-    def closed(self) -> set[str]:
+    def suspended_person_ids(self) -> set[str]:
         """Return the person IDs of suspended LMS accounts."""
-        return {key for key, one in self.accounts.items() if one["suspended"]}
+        return {key for key, item in self.accounts.items() if item["suspended"]}
 
 
-async def look(bridge: Bridge, place: Place, report: dict[str, Any]) -> Seen:
+async def read_trust_state(bridge: Bridge, drill_trust: DrillTrust, report: dict[str, Any]) -> TrustState:
     """Read a trust's current state. ``report`` is its part of the status report."""
-    vpd = place.vpd
+    vpd = drill_trust.vpd
     async with bridge.readers["console"].trust(vpd) as connection:
         letters = (await connection.execute(select(store.LETTERS).where(store.LETTERS.c.vpd == vpd))).all()
-        deeds = await audit.read(connection, vpd, limit=1_000)
+        audit_events = await audit.list_actions(connection, vpd, limit=1_000)
     async with bridge.readers["ingest"].trust(vpd) as connection:
-        found = await connection.execute(select(FILE_ACTIONS).where(FILE_ACTIONS.c.vpd == vpd))
-        deeds += [dict(row) for row in found.mappings()]
+        result = await connection.execute(select(FILE_ACTIONS).where(FILE_ACTIONS.c.vpd == vpd))
+        audit_events += [dict(row) for row in result.mappings()]
     async with bridge.readers["outbound"].trust(vpd) as connection:
-        decided, cases = await decisions(connection, vpd), await open_cases(connection, vpd)
+        decided, cases = await list_decisions(connection, vpd), await list_open_cases(connection, vpd)
     async with bridge.readers["confirmations"].trust(vpd) as connection:
-        items = await confirmations.items(connection, vpd)
-    accounts = {one["idnumber"].partition("-")[2]: one for one in SandboxLms(place.lms, vpd).accounts()}
-    return Seen(report, letters, deeds, decided, cases, items, accounts)
+        items = await confirmations.list_items(connection, vpd)
+    accounts = {item["idnumber"].partition("-")[2]: item for item in SandboxLms(drill_trust.lms, vpd).accounts()}
+    return TrustState(report, letters, audit_events, decided, cases, items, accounts)

@@ -13,7 +13,7 @@ from pathlib import Path
 from types import FrameType
 
 from esrbridge.local.postgres import postgres
-from esrbridge.local.rabbitmq import need_server, rabbitmq
+from esrbridge.local.rabbitmq import ensure_server, rabbitmq
 from shared.errors import BridgeError
 
 DATABASE = "ESRBRIDGE_ADMIN_DATABASE_URL"
@@ -28,11 +28,11 @@ def main(arguments: list[str] | None = None) -> int:
     options = parser.parse_args(arguments)
     folder: Path = options.dir
     for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, _leave)
+        signal.signal(number, _handle_stop_signal)
     try:
         if options.need_rabbitmq:
             if not os.environ.get(BROKER):
-                need_server(folder / "rabbitmq")
+                ensure_server(folder / "rabbitmq")
         else:
             _serve(folder)
     except BridgeError as error:
@@ -54,7 +54,7 @@ def _serve(folder: Path) -> None:
             signal.pause()
 
 
-def _leave(_number: int, _frame: FrameType | None) -> None:
+def _handle_stop_signal(_number: int, _frame: FrameType | None) -> None:
     """Exit through the ``with`` blocks, ignoring further signals while they stop the servers."""
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.SIG_IGN)

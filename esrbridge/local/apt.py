@@ -15,10 +15,10 @@ POLICY = Path("/usr/sbin/policy-rc.d")
 _FORBID = b"#!/bin/sh\nexit 101\n"
 
 #: Seconds for one run of apt-get; a slow mirror takes a few minutes.
-APT_SECONDS = 600
+APT_TIMEOUT_SECONDS = 600
 
 #: Another installation may be under way, as on a machine that has just started.
-WAIT = ("-o", "DPkg::Lock::Timeout=300")
+LOCK_WAIT_OPTIONS = ("-o", "DPkg::Lock::Timeout=300")
 
 _log = logging.getLogger(__name__)
 
@@ -33,7 +33,7 @@ def install_rabbitmq(apt_get: Path, log: Path, policy: Path = POLICY) -> None:
     """
     _log.warning("RabbitMQ is not installed; installing the package rabbitmq-server.")
     with _services_forbidden(policy), log.open("wb") as output:
-        for command in (["update"], ["install", *WAIT, "--yes", "--no-install-recommends", "rabbitmq-server"]):
+        for command in (["update"], ["install", *LOCK_WAIT_OPTIONS, "--yes", "--no-install-recommends", "rabbitmq-server"]):
             try:
                 subprocess.run(  # noqa: S603
                     [apt_get, "--quiet", *command],
@@ -41,7 +41,7 @@ def install_rabbitmq(apt_get: Path, log: Path, policy: Path = POLICY) -> None:
                     stdin=subprocess.DEVNULL,
                     stdout=output,
                     stderr=subprocess.STDOUT,
-                    timeout=APT_SECONDS,
+                    timeout=APT_TIMEOUT_SECONDS,
                     check=True,
                 )
             except (subprocess.CalledProcessError, subprocess.TimeoutExpired) as error:

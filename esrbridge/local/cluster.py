@@ -17,7 +17,7 @@ from io import TextIOWrapper
 from pathlib import Path
 
 from esrbridge.local.processes import (
-    end_process,
+    terminate_process,
     free_ports,
     last_lines,
     locked,
@@ -32,7 +32,7 @@ START_SECONDS = 60
 STOP_SECONDS = 30
 
 #: Above the highest process id of any system.
-NOBODY = 2**31 - 1
+UNUSED_PID = 2**31 - 1
 
 #: Set at every start. No socket files (their path may be 107 bytes at most). Details and statements hold names and
 #: birth dates, so they stay out of the log. Six services with a pool each need more than the usual 100 connections.
@@ -61,7 +61,7 @@ def running_cluster(folder: Path) -> Iterator[str]:
     with (folder / "users.lock").open("a") as users:
         try:
             with locked(folder / "start.lock"):
-                if _alone(users):
+                if _try_exclusive_lock(users):
                     cluster.stop()
                     cluster.start()
                 fcntl.flock(users, fcntl.LOCK_SH)
@@ -69,11 +69,11 @@ def running_cluster(folder: Path) -> Iterator[str]:
             yield url
         finally:
             with locked(folder / "start.lock"):
-                if _alone(users):
+                if _try_exclusive_lock(users):
                     cluster.stop()
 
 
-def _alone(users: TextIOWrapper) -> bool:
+def _try_exclusive_lock(users: TextIOWrapper) -> bool:
     try:
         fcntl.flock(users, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
@@ -90,7 +90,7 @@ class Cluster:
         self.log = self.data / "postgres.log"
         self.password = folder / "superuser.password"
         self.account = server_account()
-        self._mark = f"cluster_name=esrbridge_{hashlib.sha256(bytes(folder)).hexdigest()[:16]}"
+        self._marker = f"cluster_name=esrbridge_{hashlib.sha256(bytes(folder)).hexdigest()[:16]}"
 
     def url(self) -> str:
         """Return the superuser's URL of the running server."""
@@ -106,20 +106,20 @@ class Cluster:
         if self.account:
             programs = make_runnable(programs, self.account)
         if not self.data.exists():
-            self._make(programs)
-        if not wait_until(lambda: self._starts(programs, port), START_SECONDS, pause=0.2):
+            self._init_data_folder(programs)
+        if not wait_until(lambda: self._try_start(programs, port), START_SECONDS, interval=0.2):
             raise BackendUnavailableError(
                 f"A session of a PostgreSQL that was killed still works on {self.data}; end it and start again."
             )
 
-    def _starts(self, programs: Path, port: int | None) -> bool:
+    def _try_start(self, programs: Path, port: int | None) -> bool:
         """Start the server; False when a session outlived the server before, and has first to end its query."""
         self.log.unlink(missing_ok=True)
         options = " ".join(f"-c {name}={value}" for name, value in SETTINGS.items())
         try:
             self._run(
                 self.data, programs / "pg_ctl", "start", "--wait", f"--timeout={START_SECONDS}",
-                f"--log={self.log.name}", f"--options=-p {port or free_ports(1)[0]} -c {self._mark} {options}",
+                f"--log={self.log.name}", f"--options=-p {port or free_ports(1)[0]} -c {self._marker} {options}",
             )  # fmt: skip
         except BackendUnavailableError:
             if "pre-existing shared memory block" in last_lines(self.log):
@@ -134,14 +134,14 @@ class Cluster:
         if pid is None:
             return
         # PostgreSQL's "fast" stop (no new work, open sessions ended, all written), then its "immediate" one.
-        end_process(pid, self._mark, (signal.SIGINT, signal.SIGQUIT), STOP_SECONDS)
+        terminate_process(pid, self._marker, (signal.SIGINT, signal.SIGQUIT), STOP_SECONDS)
         if file.exists():
             # Left by a crash. Its number may by now be another program's, or a dead process's nobody has reaped, and
             # either would bar the start; so put a number no process has. The other lines stay: by them PostgreSQL
             # itself finds out whether a session of the old server still works on the data.
-            file.write_text(f"{NOBODY}\n" + file.read_text().partition("\n")[2])
+            file.write_text(f"{UNUSED_PID}\n" + file.read_text().partition("\n")[2])
 
-    def _make(self, programs: Path) -> None:
+    def _init_data_folder(self, programs: Path) -> None:
         """Initialise the data folder under a temporary name, so that an incomplete one is never used."""
         unfinished = self.folder / "pgdata.unfinished"
         shutil.rmtree(unfinished, ignore_errors=True)

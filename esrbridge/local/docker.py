@@ -33,7 +33,7 @@ class ContainerError(BackendUnavailableError):
     code = "CONTAINER"
 
 
-def engine_answers() -> bool:
+def is_docker_available() -> bool:
     """Say whether a Docker engine can be used, within about a second and without a word.
 
     Follows DOCKER_HOST and the current Docker context. An engine reached by another way than a socket or TCP (ssh,
@@ -50,9 +50,9 @@ def engine_answers() -> bool:
     try:
         with _connect(address.scheme, address.path, address.hostname, address.port) as connection:
             connection.sendall(b"GET /_ping HTTP/1.0\r\nHost: docker\r\n\r\n")
-            answer = http.client.HTTPResponse(connection)
-            answer.begin()
-            return answer.status == http.HTTPStatus.OK
+            response = http.client.HTTPResponse(connection)
+            response.begin()
+            return response.status == http.HTTPStatus.OK
     except (OSError, http.client.HTTPException):
         return False
 
@@ -124,14 +124,14 @@ def container(
     try:
         try:
             running.start()
-            host, outside = running.get_container_host_ip(), running.get_exposed_port(port)
+            host, host_port = running.get_container_host_ip(), running.get_exposed_port(port)
         except failures as error:
             raise ContainerError(
                 f"Docker could not start {image}: {type(error).__name__}. Is the image to be had?"
             ) from error
-        started = RunningContainer(image, host, outside, running.get_wrapped_container(), ready)
+        started = RunningContainer(image, host, host_port, running.get_wrapped_container(), ready)
         started.wait_until_ready()
-        _log.info("container ready", extra={"image": image, "port": outside})
+        _log.info("container ready", extra={"image": image, "port": host_port})
         yield started
     finally:
         running.stop()

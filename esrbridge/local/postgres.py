@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from esrbridge.local.cluster import running_cluster
-from esrbridge.local.docker import ContainerError, container, engine_answers
+from esrbridge.local.docker import ContainerError, container, is_docker_available
 
 IMAGE = "postgres:17-alpine"
 
@@ -52,17 +52,17 @@ def postgres(data_dir: Path, *, given: str | None = None, prefer_wheel: bool = F
 def _open(stack: ExitStack, data_dir: Path, given: str | None, prefer_wheel: bool) -> LocalPostgres:
     if given:
         return LocalPostgres(given, "given")
-    if not prefer_wheel and engine_answers():
+    if not prefer_wheel and is_docker_available():
         password = secrets.token_urlsafe(18)
         try:
-            running = stack.enter_context(container(IMAGE, 5432, {"POSTGRES_PASSWORD": password}, _answers))
+            running = stack.enter_context(container(IMAGE, 5432, {"POSTGRES_PASSWORD": password}, _is_responding))
             return LocalPostgres(f"postgresql://postgres:{password}@{running.host}:{running.port}/postgres", "docker")
         except ContainerError as error:
             _log.warning("%s Going on with the PostgreSQL from the wheel.", error)
     return LocalPostgres(stack.enter_context(running_cluster(data_dir)), "wheel")
 
 
-def _answers(host: str, port: int) -> bool:
+def _is_responding(host: str, port: int) -> bool:
     try:
         with socket.create_connection((host, port), timeout=2) as connection:
             connection.sendall(_SSL_REQUEST)

@@ -51,13 +51,13 @@ def _reserve_port(port: int) -> bool:
     return True
 
 
-def wait_until(ready: Callable[[], bool], seconds: float, pause: float = 0.05) -> bool:
+def wait_until(ready: Callable[[], bool], seconds: float, interval: float = 0.05) -> bool:
     """Poll ``ready`` every ``interval`` seconds until it is true. Return False after ``seconds``."""
     deadline = time.monotonic() + seconds
     while not ready():
         if time.monotonic() >= deadline:
             return False
-        time.sleep(pause)
+        time.sleep(interval)
     return True
 
 
@@ -69,8 +69,8 @@ def command_line(pid: int) -> str:
             return proc.read_bytes().replace(b"\0", b" ").decode(errors="replace")
         except OSError:
             return ""
-    answer = subprocess.run(["/bin/ps", "-o", "command=", "-p", str(pid)], capture_output=True, text=True, check=False)  # noqa: S603
-    return answer.stdout.strip()
+    result = subprocess.run(["/bin/ps", "-o", "command=", "-p", str(pid)], capture_output=True, text=True, check=False)  # noqa: S603
+    return result.stdout.strip()
 
 
 def read_pid(path: Path) -> int | None:
@@ -81,18 +81,18 @@ def read_pid(path: Path) -> int | None:
         return None
 
 
-def end_process(pid: int, mark: str, signals: tuple[signal.Signals, ...], seconds: float) -> None:
+def terminate_process(pid: int, marker: str, signals: tuple[signal.Signals, ...], seconds: float) -> None:
     """Stop a process that is not our child: send each signal, ``seconds`` apart, then SIGKILL.
 
     Its command line must contain ``marker``, so that a reused PID is never signalled. Raises
     ``BackendUnavailableError`` if it survives SIGKILL.
     """
     for number in (*signals, signal.SIGKILL):
-        if mark not in command_line(pid):
+        if marker not in command_line(pid):
             return
         with suppress(ProcessLookupError):  # it ended between the two lines
             os.kill(pid, number)
-        if wait_until(lambda: mark not in command_line(pid), seconds):
+        if wait_until(lambda: marker not in command_line(pid), seconds):
             return
     raise BackendUnavailableError(f"Process {pid} does not end; end it by hand and start again.")
 

@@ -10,21 +10,21 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from esrbridge.local.apt import install_rabbitmq
-from esrbridge.local.docker import ContainerError, container, engine_answers
+from esrbridge.local.docker import ContainerError, container, is_docker_available
 from esrbridge.local.rabbitmq_container import ContainerNode
-from esrbridge.local.rabbitmq_node import PrivateNode, answers, running_node
+from esrbridge.local.rabbitmq_node import PrivateNode, is_broker_ready, running_node
 from shared.errors import BackendUnavailableError
 
 IMAGE = "rabbitmq:4.3-alpine"
 
 #: Debian, Fedora, Homebrew. Before PATH, because Debian puts a wrapper there that changes to the system's account.
-SERVER_PLACES = (
+SERVER_PATHS = (
     Path("/usr/lib/rabbitmq/bin/rabbitmq-server"),
     Path("/opt/homebrew/opt/rabbitmq/sbin/rabbitmq-server"),
     Path("/usr/local/opt/rabbitmq/sbin/rabbitmq-server"),
 )
 
-MISSING = (
+NOT_FOUND_MESSAGE = (
     "RabbitMQ not found: give the URL of one, start Docker, or install it "
     "(Debian and Ubuntu: apt-get install rabbitmq-server; macOS: brew install rabbitmq)."
 )
@@ -83,11 +83,11 @@ def rabbitmq(work_dir: Path, *, given: str | None = None, prefer_installed: bool
 def _open(stack: ExitStack, work_dir: Path, given: str | None, prefer_installed: bool) -> LocalRabbitMQ:
     if given:
         return LocalRabbitMQ(given, "given")
-    if not (prefer_installed and find_server()) and engine_answers():
+    if not (prefer_installed and find_server()) and is_docker_available():
         password = secrets.token_urlsafe(18)
         env = {"RABBITMQ_DEFAULT_USER": "esrbridge", "RABBITMQ_DEFAULT_PASS": password}
         try:
-            running = stack.enter_context(container(IMAGE, 5672, env, answers))
+            running = stack.enter_context(container(IMAGE, 5672, env, is_broker_ready))
             return LocalRabbitMQ(
                 f"amqp://esrbridge:{password}@{running.host}:{running.port}/",
                 "docker",
@@ -99,27 +99,27 @@ def _open(stack: ExitStack, work_dir: Path, given: str | None, prefer_installed:
     return LocalRabbitMQ(f"amqp://guest:guest@127.0.0.1:{node.port}/", "private", node)
 
 
-def find_server(places: tuple[Path, ...] = SERVER_PLACES, path: str | None = None) -> Path | None:
+def find_server(places: tuple[Path, ...] = SERVER_PATHS, path: str | None = None) -> Path | None:
     """Return the ``rabbitmq-server`` of ESRBRIDGE_RABBITMQ_SERVER, else the installed one, or None.
 
     ``path`` is searched like PATH, which is the default.
     """
     if chosen := os.environ.get("ESRBRIDGE_RABBITMQ_SERVER"):
         return Path(chosen)
-    for place in places:
-        if place.exists():
-            return place
+    for candidate in places:
+        if candidate.exists():
+            return candidate
     search = path if path is not None else f"{os.environ.get('PATH', os.defpath)}:/usr/local/sbin:/usr/sbin"
-    found = shutil.which("rabbitmq-server", path=search)
-    return Path(found) if found else None
+    executable = shutil.which("rabbitmq-server", path=search)
+    return Path(executable) if executable else None
 
 
-def need_server(work_dir: Path) -> None:
+def ensure_server(work_dir: Path) -> None:
     """Make sure that ``rabbitmq`` can start something: a Docker engine, or a server, installed now if it must be.
 
     Raises BackendUnavailableError with what to install.
     """
-    if not engine_answers():
+    if not is_docker_available():
         _find_or_install(work_dir)
 
 
@@ -131,5 +131,5 @@ def _find_or_install(work_dir: Path) -> Path:
         install_rabbitmq(Path(apt_get), work_dir / "apt.log")
         server = find_server()
     if server is None:
-        raise BackendUnavailableError(MISSING)
+        raise BackendUnavailableError(NOT_FOUND_MESSAGE)
     return server

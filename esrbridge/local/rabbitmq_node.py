@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from esrbridge.local.processes import end_process, free_ports, last_lines, read_pid, wait_until
+from esrbridge.local.processes import terminate_process, free_ports, last_lines, read_pid, wait_until
 from shared.errors import BackendUnavailableError
 
 #: Seconds until the node has to answer; it takes four to six on two cores.
@@ -28,7 +28,7 @@ CONTROL_ENVIRONMENT = {"RABBITMQ_CTL_ERL_ARGS": "+sbwt none +sbwtdcpu none +sbwt
 _AMQP_HEADER = b"AMQP\x00\x00\x09\x01"
 
 
-def answers(host: str, port: int) -> bool:
+def is_broker_ready(host: str, port: int) -> bool:
     """Whether a broker at this address accepts AMQP 0-9-1 connections."""
     try:
         with socket.create_connection((host, port), timeout=2) as connection:
@@ -54,7 +54,7 @@ def running_node(folder: Path, server: Path) -> Iterator["PrivateNode"]:
                 f"Another process runs RabbitMQ in {folder}: use that one, or another folder."
             ) from None
         node = PrivateNode(folder.resolve(), server)
-        node.end_orphans()
+        node.stop_orphans()
         try:
             node.start()
             yield node
@@ -76,15 +76,15 @@ class PrivateNode:
         if beside is not None:
             self.epmd_port = beside.epmd_port
         self._server = server
-        self._mark = f"-esrbridge_folder {hashlib.sha256(bytes(folder)).hexdigest()[:16]}"
+        self._marker = f"-esrbridge_folder {hashlib.sha256(bytes(folder)).hexdigest()[:16]}"
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
 
-    def end_orphans(self) -> None:
+    def stop_orphans(self) -> None:
         """Stop processes left in this folder by an owner that was killed."""
-        for name, mark in (("server", self._mark), ("epmd", "epmd -port")):
+        for name, mark in (("server", self._marker), ("epmd", "epmd -port")):
             pid = read_pid(self._pid_file(name))
             if pid is not None:
-                end_process(pid, mark, (signal.SIGTERM,), STOP_SECONDS)
+                terminate_process(pid, mark, (signal.SIGTERM,), STOP_SECONDS)
                 self._pid_file(name).unlink()
 
     def start(self) -> None:
@@ -96,8 +96,8 @@ class PrivateNode:
                 "epmd", [_find_epmd(self._server), "-port", str(self.epmd_port), "-address", "127.0.0.1"], environment
             )
         server = self._launch("server", [str(self._server)], environment)
-        wait_until(lambda: server.poll() is not None or answers("127.0.0.1", self.port), START_SECONDS)
-        if not answers("127.0.0.1", self.port):
+        wait_until(lambda: server.poll() is not None or is_broker_ready("127.0.0.1", self.port), START_SECONDS)
+        if not is_broker_ready("127.0.0.1", self.port):
             self.stop()
             raise BackendUnavailableError(
                 f"RabbitMQ did not start within {START_SECONDS:.0f} s. Its last words:\n"
@@ -113,7 +113,7 @@ class PrivateNode:
         """
         if not wait_until(self._declarations_on_disk, STOP_SECONDS):
             raise BackendUnavailableError(f"RabbitMQ has not written its queue declarations in {self.folder}.")
-        self._end("server", signal.SIGKILL)
+        self._stop_process("server", signal.SIGKILL)
 
     def _declarations_on_disk(self) -> bool:
         """Whether every quorum queue's folder is listed in its node's registry file."""
@@ -126,12 +126,12 @@ class PrivateNode:
 
     def stop(self) -> None:
         """Stop the node and its epmd gracefully, if they are running."""
-        self._end("server", signal.SIGTERM)
-        self._end("epmd", signal.SIGTERM)
+        self._stop_process("server", signal.SIGTERM)
+        self._stop_process("epmd", signal.SIGTERM)
 
     def control(self, *arguments: str) -> str:
         """Run ``rabbitmqctl`` on the node and return what it prints. Raises CalledProcessError."""
-        done = subprocess.run(  # noqa: S603
+        result = subprocess.run(  # noqa: S603
             [self._server.with_name("rabbitmqctl"), "--node", self.name, *arguments],
             env=self._environment(),
             cwd=self.folder,
@@ -140,9 +140,9 @@ class PrivateNode:
             timeout=CONTROL_SECONDS,
             check=True,
         )
-        return done.stdout
+        return result.stdout
 
-    def _end(self, name: str, first: signal.Signals) -> None:
+    def _stop_process(self, name: str, first: signal.Signals) -> None:
         process = self._processes.get(name)
         if process is None:
             return
@@ -189,9 +189,9 @@ class PrivateNode:
 
     def _environment(self) -> dict[str, str]:
         """Return the environment without inherited RabbitMQ or Erlang variables, plus the node's settings."""
-        ours = ("RABBITMQ_", "ERL_", "XDG_", "NOTIFY_SOCKET")
-        kept = {name: value for name, value in os.environ.items() if not name.startswith(ours)}
-        return kept | {
+        excluded_prefixes = ("RABBITMQ_", "ERL_", "XDG_", "NOTIFY_SOCKET")
+        inherited = {name: value for name, value in os.environ.items() if not name.startswith(excluded_prefixes)}
+        return inherited | {
             "HOME": str(self.folder),
             "ERL_EPMD_ADDRESS": "127.0.0.1",
             "ERL_EPMD_PORT": str(self.epmd_port),
@@ -206,7 +206,7 @@ class PrivateNode:
             "RABBITMQ_ENABLED_PLUGINS_FILE": str(self.folder / "enabled_plugins"),
             # Two schedulers, for small machines; the last flag means nothing to Erlang, it marks the process as ours.
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": (
-                f"+S 2:2 -kernel inet_dist_use_interface {{127,0,0,1}} {self._mark}"
+                f"+S 2:2 -kernel inet_dist_use_interface {{127,0,0,1}} {self._marker}"
             ),
             **CONTROL_ENVIRONMENT,
             # Makes the start script become the broker instead of staying above it, so the pid we hold is the broker's.
@@ -216,7 +216,7 @@ class PrivateNode:
 
 def _find_epmd(server: Path) -> str:
     """Look beside the server first: a conda environment has its own Erlang, which is not on the PATH."""
-    found = shutil.which("epmd", path=server.parent) or shutil.which("epmd")
-    if found is None:
+    executable = shutil.which("epmd", path=server.parent) or shutil.which("epmd")
+    if executable is None:
         raise BackendUnavailableError("RabbitMQ is installed, but Erlang's program epmd is not in PATH.")
-    return found
+    return executable

@@ -16,7 +16,7 @@ from shared.errors import BackendUnavailableError
 
 #: PostgreSQL refuses to run as root; started by root it runs as this account, which is made when missing.
 ACCOUNT = "esrbridge-db"
-_ANOTHER_MAKES_IT = 5.0
+_ACCOUNT_WAIT_SECONDS = 5.0
 
 #: Holds a copy of the programs when ``ACCOUNT`` cannot reach the installed ones. Only root can write to its parent.
 CACHE = Path("/var/cache/esrbridge")
@@ -38,11 +38,11 @@ def programs_for(data: Path) -> Path:
 
 
 def _major(program: Path) -> int:
-    answer = subprocess.run([program, "--version"], capture_output=True, text=True, check=True).stdout  # noqa: S603
-    found = re.search(r"\d+", answer)
-    if found is None:
+    output = subprocess.run([program, "--version"], capture_output=True, text=True, check=True).stdout  # noqa: S603
+    match = re.search(r"\d+", output)
+    if match is None:
         raise BackendUnavailableError(f"{program} does not tell its version.")
-    return int(found[0])
+    return int(match[0])
 
 
 def server_account() -> str | None:
@@ -55,8 +55,8 @@ def server_account() -> str | None:
     if useradd is not None:
         options = ["--system", "--user-group", "--no-create-home", "--shell=/usr/sbin/nologin"]
         subprocess.run([useradd, *options, ACCOUNT], capture_output=True, check=False)  # noqa: S603
-    until = monotonic() + _ANOTHER_MAKES_IT  # not the exit code: another process may be making it just now
-    while not _exists(ACCOUNT) and monotonic() < until:
+    deadline = monotonic() + _ACCOUNT_WAIT_SECONDS  # not the exit code: another process may be making it just now
+    while not _exists(ACCOUNT) and monotonic() < deadline:
         sleep(0.05)
     if not _exists(ACCOUNT):
         raise BackendUnavailableError(

@@ -14,45 +14,45 @@ from services.console.needs.acknowledgements import Acknowledgement
 from services.ingest import attention as ingest
 from services.outbound import attention as outbound
 from services.people import attention as people
-from shared.attention.matters import Matter
+from shared.attention.matters import Issue
 from shared.config import TrustConfig
-from shared.db.engine import Reader
-from shared.service.component import Attention
+from shared.db.engine import TrustReader
+from shared.service.component import IssueReader
 
 if TYPE_CHECKING:
     from esrbridge.embedded import Bridge
 
-_CHECKS: Final[Mapping[str, Attention]] = {
-    "ingest": ingest.matters,
-    "people": people.matters,
-    "competency": competency.matters,
-    "outbound": outbound.matters,
-    "confirmations": confirmations.matters,
-    "console": console.matters,
+_CHECKS: Final[Mapping[str, IssueReader]] = {
+    "ingest": ingest.find_issues,
+    "people": people.find_issues,
+    "competency": competency.find_issues,
+    "outbound": outbound.find_issues,
+    "confirmations": confirmations.find_issues,
+    "console": console.list_issues,
 }
 
 
-async def needs(
-    readers: Mapping[str, Reader], trust: TrustConfig, now: datetime
-) -> tuple[list[Matter], list[Acknowledgement]]:
+async def read_issues(
+    readers: Mapping[str, TrustReader], trust: TrustConfig, now: datetime
+) -> tuple[list[Issue], list[Acknowledgement]]:
     """Return a trust's issues that need attention, and the acknowledgements that cover the others."""
-    matters = await _list_issues(readers, trust, now)
+    issues = await _list_issues(readers, trust, now)
     async with readers["console"].trust(trust.vpd) as connection:
-        return acknowledgements.split_acknowledged(matters, await acknowledgements.load_all(connection))
+        return acknowledgements.split_acknowledged(issues, await acknowledgements.load_all(connection))
 
 
 async def record_issues(bridge: Bridge) -> None:
     """Do at the end of a run what a running console does every minute: follow acknowledgements, record the night."""
     now = bridge.clock.now()
-    matters = [matter for trust in bridge.config.trusts for matter in await _list_issues(bridge.readers, trust, now)]
+    issues = [issue for trust in bridge.config.trusts for issue in await _list_issues(bridge.readers, trust, now)]
     async with bridge.components["console"].work.engine.begin() as connection:
-        covered = await acknowledgements.follow_issues(connection, matters, complete=True)
-        await past.note(connection, [matter for matter in matters if matter.cause not in covered], now)
+        covered = await acknowledgements.follow_issues(connection, issues, complete=True)
+        await past.record_night_issues(connection, [issue for issue in issues if issue.cause not in covered], now)
 
 
-async def _list_issues(readers: Mapping[str, Reader], trust: TrustConfig, now: datetime) -> list[Matter]:
-    matters: list[Matter] = []
+async def _list_issues(readers: Mapping[str, TrustReader], trust: TrustConfig, now: datetime) -> list[Issue]:
+    issues: list[Issue] = []
     for service, check in _CHECKS.items():
         async with readers[service].trust(trust.vpd) as connection:
-            matters += await check(connection, [trust], now)
-    return [matter for matter in matters if matter.number and matter.vpd == trust.vpd]
+            issues += await check(connection, [trust], now)
+    return [issue for issue in issues if issue.number and issue.vpd == trust.vpd]

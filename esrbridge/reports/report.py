@@ -3,10 +3,10 @@
 from collections.abc import Mapping
 from typing import Any, Protocol
 
-from esrbridge.exit_codes import ATTENTION, FINE
-from esrbridge.folder import chosen
-from esrbridge.nights import night_books
-from esrbridge.reports.needs import needs
+from esrbridge.exit_codes import ATTENTION, SUCCESS
+from esrbridge.folder import select_trusts
+from esrbridge.nights import create_run_histories
+from esrbridge.reports.needs import read_issues
 from services.competency import store as competency
 from services.confirmations import store as confirmations
 from services.console import store as console
@@ -14,19 +14,19 @@ from services.console.dead_letters import actions
 from services.ingest import store as ingest
 from services.ingest.arrival import watch
 from services.ingest.checking import roster
-from services.ingest.towards_esr.requests import listing
+from services.ingest.towards_esr.requests import list_requests
 from services.outbound import store as outbound
-from services.outbound.accounts.desk import open_questions
+from services.outbound.accounts.desk import count_pending_decisions
 from services.outbound.lms import standing
 from services.people import store as people
-from shared.attention.matters import What
+from shared.attention.matters import IssueKind
 from shared.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
-from shared.db.engine import Reader
-from shared.nights.book import NightBook
+from shared.db.engine import TrustReader
+from shared.nights.book import RunHistory
 
 
-class Seen(Protocol):
+class ReportSource(Protocol):
     """The source of a report: a running bridge, or the tables of a stopped one."""
 
     @property
@@ -34,50 +34,50 @@ class Seen(Protocol):
     @property
     def clock(self) -> Clock: ...  # noqa: D102
     @property
-    def readers(self) -> Mapping[str, Reader]: ...  # noqa: D102
+    def readers(self) -> Mapping[str, TrustReader]: ...  # noqa: D102
     @property
     def events(self) -> Mapping[str, Mapping[str, int]]: ...  # noqa: D102
     @property
     def waiting_for(self) -> str: ...  # noqa: D102
 
 
-async def collect(bridge: Seen, vpd: str = "") -> dict[str, Any]:
+async def collect_report(bridge: ReportSource, vpd: str = "") -> dict[str, Any]:
     """Return the report on all trusts or on one; its schema is in ``docs/cli.md``. Raises ConfigurationError."""
-    books = night_books(bridge.config, bridge.clock)
-    trusts = {trust.vpd: await _trust(bridge, books, trust) for trust in chosen(bridge.config, vpd)}
+    histories = create_run_histories(bridge.config, bridge.clock)
+    trusts = {trust.vpd: await _trust_report(bridge, histories, trust) for trust in select_trusts(bridge.config, vpd)}
     attention = bool(bridge.waiting_for) or any(needs_attention(trust) for trust in trusts.values())
-    return {"exit": ATTENTION if attention else FINE, "waiting_for": bridge.waiting_for, "trusts": trusts}
+    return {"exit": ATTENTION if attention else SUCCESS, "waiting_for": bridge.waiting_for, "trusts": trusts}
 
 
-async def _trust(bridge: Seen, books: Mapping[str, NightBook], trust: TrustConfig) -> dict[str, Any]:
+async def _trust_report(bridge: ReportSource, histories: Mapping[str, RunHistory], trust: TrustConfig) -> dict[str, Any]:
     readers, vpd = bridge.readers, trust.vpd
     async with readers["ingest"].trust(vpd) as connection:
-        files = await ingest.overview(connection, vpd)
-        absent = await roster.absentees(connection, vpd)
-        alarms = await watch.listing(connection, vpd)
-        requests = await listing(connection, vpd)
+        files = await ingest.list_all(connection, vpd)
+        absent = await roster.list_absent(connection, vpd)
+        alarms = await watch.list_alarms(connection, vpd)
+        requests = await list_requests(connection, vpd)
     async with readers["people"].trust(vpd) as connection:
         states = await people.count_by_state(connection, vpd)
     async with readers["competency"].trust(vpd) as connection:
         verdicts = await competency.count_by_verdict(connection, vpd)
-        parked = await competency.parked(connection, vpd)
+        parked = await competency.list_parked(connection, vpd)
     async with readers["outbound"].trust(vpd) as connection:
-        counts = await outbound.counts(connection, vpd)
+        counts = await outbound.count_by_state(connection, vpd)
         account_warnings = await outbound.count_account_warnings(connection, vpd)
-        questions = await open_questions(connection, vpd)
-        site = (await standing.load(connection, [vpd]))[vpd]
+        questions = await count_pending_decisions(connection, vpd)
+        lms_state = (await standing.load(connection, [vpd]))[vpd]
     async with readers["confirmations"].trust(vpd) as connection:
         refused = await confirmations.count_refused(connection, vpd)
-        answers = await confirmations.attention(connection, vpd)
+        confirmation_issues = await confirmations.attention_counts(connection, vpd)
     async with readers["console"].trust(vpd) as connection:
-        letters = [actions.summary(row) for row in await console.listing(connection, vpd)]
+        letters = [actions.to_summary(row) for row in await console.list_letters(connection, vpd)]
         by_code = await console.count_by_code(connection, vpd)
     now = bridge.clock.now()
-    matters, acknowledged = await needs(readers, trust, now)
+    issues, acknowledged = await read_issues(readers, trust, now)
     late_steps: list[dict[str, Any]] = []
-    for service, book in books.items():
+    for service, history in histories.items():
         async with readers[service].trust(vpd) as connection:
-            late_steps += await book.late(connection, vpd)
+            late_steps += await history.list_late(connection, vpd)
     return {
         "name": trust.name,
         "files": files,
@@ -85,18 +85,18 @@ async def _trust(bridge: Seen, books: Mapping[str, NightBook], trust: TrustConfi
         "alarms": alarms,
         "requests": requests,
         "late_steps": late_steps,
-        "needs_somebody": [issue.told for issue in matters if issue.what is What.FILE_HELD or not issue.passes(now)],
+        "needs_somebody": [issue.as_json for issue in issues if issue.what is IssueKind.FILE_HELD or not issue.is_transient(now)],
         "acknowledged": [item.as_json() for item in acknowledged],
         "people": states,
         "accounts": counts["accounts"],
         "account_warnings": account_warnings,
         "operator": questions,
-        "findings": [{"code": one.code, "sentence": one.sentence} for one in site.findings],
+        "findings": [{"code": finding.code, "sentence": finding.sentence} for finding in lms_state.findings],
         "certifications": counts["certification"],
         "evidence": counts["evidence"],
         "completions": counts["completions"],
         "refused_by_esr": refused,
-        "answers_of_esr": answers,
+        "answers_of_esr": confirmation_issues,
         "decisions": verdicts,
         "events": dict(bridge.events.get(vpd, {})),
         "parked": parked,
@@ -115,8 +115,8 @@ def needs_attention(trust: dict[str, Any]) -> bool:
     acknowledged = {issue["what"] for issue in trust["acknowledged"]}
     statuses = {file["status"] for file in trust["files"]}
     unfinished = (
-        (trust["accounts"].get("waiting"), {What.LMS_WAITS, What.ACCOUNTS_MISSING, What.MATCHES, What.SUSPENSIONS}),
-        (trust["dead_letters"], {What.DEAD_LETTERS}),
-        (statuses - {"complete", "discarded", "held", "quarantined", "refused"}, {What.FILE_STUCK, What.FILE_LOST}),
+        (trust["accounts"].get("waiting"), {IssueKind.LMS_WAITS, IssueKind.ACCOUNTS_MISSING, IssueKind.MATCHES, IssueKind.SUSPENSIONS}),
+        (trust["dead_letters"], {IssueKind.DEAD_LETTERS}),
+        (statuses - {"complete", "discarded", "held", "quarantined", "refused"}, {IssueKind.FILE_STUCK, IssueKind.FILE_LOST}),
     )
     return any(work and acknowledged.isdisjoint(causes) for work, causes in unfinished)

@@ -10,17 +10,17 @@ from rich.table import Table
 from esrbridge.reports.report import needs_attention
 from esrbridge.reports.steps import next_step
 from shared.accounting import WORDS
-from shared.attention.matters import What
+from shared.attention.matters import IssueKind
 from shared.codes import AccountCode
 from shared.esr.faults import is_warning
 
 NAME_WIDTH: Final = 40
 """Wide enough for ESR file names, because a wrapped name cannot be copied into a command."""
 
-LETTERS_SHOWN: Final = 10
+MAX_DEAD_LETTERS_SHOWN: Final = 10
 
 
-def show(report: dict[str, Any], screen: Console, target: str) -> None:
+def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
     """Print the report as tables that a trust manager understands, with the commands that show more."""
     for vpd, trust in report["trusts"].items():
         screen.print(f"\n[bold]Trust {vpd}[/bold] {trust['name']}")
@@ -33,56 +33,56 @@ def show(report: dict[str, Any], screen: Console, target: str) -> None:
                 screen.print(f"  {file['name']}: {file['status']}, {file['code']}: {file['reason']}", style="yellow")
             for reason, number in file["reasons"].items():
                 screen.print(f"  {file['name']}: {number} {reason}", style="cyan")
-        _show_matters(vpd, trust, screen, target)
-        _show_looks(trust, screen)
+        _print_issues(vpd, trust, screen, target)
+        _print_warnings(trust, screen)
         letters = trust["dead_letter_list"]
-        for letter in letters[:LETTERS_SHOWN]:
+        for letter in letters[:MAX_DEAD_LETTERS_SHOWN]:
             where = f"{letter['file']} line {letter['line']}"
             screen.print(
                 f"  record that failed {letter['id'][:12]}  {where}  {letter['code']}: {letter['reason']}", style="red"
             )
-        if len(letters) > LETTERS_SHOWN:
-            screen.print(f"  and {len(letters) - LETTERS_SHOWN:,} more", style="red")
+        if len(letters) > MAX_DEAD_LETTERS_SHOWN:
+            screen.print(f"  and {len(letters) - MAX_DEAD_LETTERS_SHOWN:,} more", style="red")
     if len(report["trusts"]) > 1:
-        _show_trusts(report["trusts"], screen, target)
+        _print_trust_summary(report["trusts"], screen, target)
     if report["waiting_for"]:
         screen.print(f"Waiting for something that is away: {report['waiting_for']}", style="yellow")
 
 
-def _show_trusts(trusts: dict[str, dict[str, Any]], screen: Console, target: str) -> None:
+def _print_trust_summary(trusts: dict[str, dict[str, Any]], screen: Console, target: str) -> None:
     """List the trusts that need attention, last so that the list stays on screen."""
-    left = {vpd: trust for vpd, trust in trusts.items() if needs_attention(trust)}
-    screen.print(f"\n[bold]{len(left)} of {len(trusts)} trusts need somebody[/bold]")
-    for vpd, trust in left.items():
-        meanings = dict.fromkeys(one["meaning"] for one in trust["needs_somebody"])
+    needing_attention = {vpd: trust for vpd, trust in trusts.items() if needs_attention(trust)}
+    screen.print(f"\n[bold]{len(needing_attention)} of {len(trusts)} trusts need somebody[/bold]")
+    for vpd, trust in needing_attention.items():
+        meanings = dict.fromkeys(issue["meaning"] for issue in trust["needs_somebody"])
         screen.print(f"  {vpd}  {'; '.join(meanings) or 'not everything is done yet'}", style="red", highlight=False)
-    if left:
-        _show_step(f"esrbridge status {shlex.quote(target)} --trust {next(iter(left))}", screen)
+    if needing_attention:
+        _print_next_step(f"esrbridge status {shlex.quote(target)} --trust {next(iter(needing_attention))}", screen)
 
 
-def _show_step(command: str, screen: Console) -> None:
+def _print_next_step(command: str, screen: Console) -> None:
     screen.print(f"    next: {command}", markup=False, highlight=False)
 
 
-def show_services(report: dict[str, Any], screen: Console, target: str) -> None:
+def print_service_report(report: dict[str, Any], screen: Console, target: str) -> None:
     """Print the status of each trust as reported by the running services."""
     for vpd, trust in report["trusts"].items():
         title = f"Trust {vpd}" if vpd.isdecimal() else "The installation"
         screen.print(f"\n[bold]{title}[/bold] {trust['name']}")
-        _show_matters(vpd, trust, screen, target)
+        _print_issues(vpd, trust, screen, target)
         for service in trust["unread"]:
             screen.print(f"  {service} does not answer; see its log", style="red")
         if not trust["needs_somebody"] and not trust["unread"]:
             screen.print("  Nothing needs attention.")
 
 
-def _show_matters(vpd: str, trust: dict[str, Any], screen: Console, target: str) -> None:
-    for one in trust["needs_somebody"]:
-        screen.print(f"  {_describe_issue(one)} {one['advice']} [{one['what']}]", style="red", markup=False)
-        for finding in trust.get("findings", ()) if one["what"] == What.LMS_WAITS else ():
+def _print_issues(vpd: str, trust: dict[str, Any], screen: Console, target: str) -> None:
+    for open_issue in trust["needs_somebody"]:
+        screen.print(f"  {_describe_issue(open_issue)} {open_issue['advice']} [{open_issue['what']}]", style="red", markup=False)
+        for finding in trust.get("findings", ()) if open_issue["what"] == IssueKind.LMS_WAITS else ():
             screen.print(f"    {finding['code']}: {finding['sentence']}", style="red", markup=False)
-        if command := next_step(one["what"], target, vpd):
-            _show_step(command, screen)
+        if command := next_step(open_issue["what"], target, vpd):
+            _print_next_step(command, screen)
     for issue in trust.get("acknowledged", ()):  # an earlier release's console has none
         note = f"  Acknowledged by {issue['who']}: {_describe_issue(issue)} Reason: {issue['why']} [{issue['what']}]"
         screen.print(note, markup=False, highlight=False)
@@ -93,7 +93,7 @@ def _describe_issue(issue: dict[str, Any]) -> str:
     return f"{issue['meaning'][:1].upper()}{issue['meaning'][1:]}{f' ({details})' if details else ''}."
 
 
-def _show_looks(trust: dict[str, Any], screen: Console) -> None:
+def _print_warnings(trust: dict[str, Any], screen: Console) -> None:
     """Print warnings, late steps and absent people."""
     for file in trust["files"]:
         for warning in (fault for fault in file.get("faults", ()) if is_warning(fault["code"])):
@@ -111,8 +111,8 @@ def _show_looks(trust: dict[str, Any], screen: Console) -> None:
 
 
 def _files_table(trust: dict[str, Any]) -> Table:
-    settled = all(file["adds_up"] for file in trust["files"] if file["accounted"])
-    title = "Every line accounted for" if settled else "Lines are still at work"
+    all_accounted = all(file["adds_up"] for file in trust["files"] if file["accounted"])
+    title = "Every line accounted for" if all_accounted else "Lines are still at work"
     # Without a frame, the usual outcomes fit beside a full file name in 80 columns.
     table = Table(title=title, title_justify="left", box=SIMPLE_HEAD, show_edge=False, padding=(0, 1, 0, 0))
     widest = max((len(file["name"]) for file in trust["files"]), default=0)
@@ -121,8 +121,8 @@ def _files_table(trust: dict[str, Any]) -> Table:
     table.add_column("lines", justify="right")
     table.add_column("what became of them")
     for file in trust["files"]:
-        became = [f"{number:,} {WORDS[group]}" for group, number in file["accounted"].items() if number]
-        table.add_row(file["name"], file["status"], f"{file['records']:,}", ", ".join(became) or "not applied")
+        outcomes = [f"{number:,} {WORDS[group]}" for group, number in file["accounted"].items() if number]
+        table.add_row(file["name"], file["status"], f"{file['records']:,}", ", ".join(outcomes) or "not applied")
     return table
 
 
@@ -139,6 +139,6 @@ def _state_table(trust: dict[str, Any]) -> Table:
         ("Records that failed", trust["dead_letters"]),
     )
     for name, counts in rows:
-        told = ", ".join(f"{number:,} {state.replace('_', ' ')}" for state, number in sorted(counts.items()))
-        table.add_row(name, told or "none")
+        summary = ", ".join(f"{number:,} {state.replace('_', ' ')}" for state, number in sorted(counts.items()))
+        table.add_row(name, summary or "none")
     return table

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from esrbridge.folder import the_one
+from esrbridge.folder import select_single_vpd
 from esrbridge.local_client import create_local_client
 from esrbridge.tables import Tables
 from esrbridge.targets.session import Session
@@ -48,7 +48,7 @@ class FolderSession(Session):
     @property
     def vpd(self) -> str:
         """The trust that the user named, or the folder's only one. Raises ConfigurationError."""
-        return the_one(self.source.config, self.trust)
+        return select_single_vpd(self.source.config, self.trust)
 
     def list_trusts(self) -> Sequence[str]:
         """Return the trust that the user named, or all of the folder's."""

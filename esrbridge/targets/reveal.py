@@ -8,12 +8,12 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
 from services.console.dead_letters import actions
-from services.console.dead_letters.checking import Schemas
-from services.console.dead_letters.showing import history
+from services.console.dead_letters.checking import RecordValidator
+from services.console.dead_letters.showing import to_edit_history
 from shared.config import BridgeConfig
 from shared.contracts.dead_letters import GET_LETTER, LIST_EDITS
 from shared.contracts.operation import Audit
-from shared.db.engine import Reader
+from shared.db.engine import TrustReader
 from shared.json_types import Json
 from shared.service.component import Component
 from shared.service.routing import Vpd, handle
@@ -24,27 +24,27 @@ REVEAL_LETTER: Final = replace(GET_LETTER, path=f"{GET_LETTER.path}/revealed", a
 REVEAL_EDITS: Final = replace(LIST_EDITS, path=f"{LIST_EDITS.path}/revealed", audit=_AUDIT)
 
 
-def add_reveal_routes(console: Component, reader: Reader, config: BridgeConfig) -> Component:
+def add_reveal_routes(console: Component, reader: TrustReader, config: BridgeConfig) -> Component:
     """Return the console with the routes added to its API."""
     router = APIRouter()
 
     @handle(router, REVEAL_LETTER)
     async def reveal_letter(vpd: Vpd, letter: str) -> Json:
         async with reader.trust(vpd) as connection:
-            return actions.detail(await _get_row(connection, vpd, letter), reveal=True, schemas=Schemas(config))
+            return actions.to_detail(await _get_row(connection, vpd, letter), reveal=True, schemas=RecordValidator(config))
 
     @handle(router, REVEAL_EDITS)
     async def reveal_edits(vpd: Vpd, letter: str) -> list[Json]:
         async with reader.trust(vpd) as connection:
             row = await _get_row(connection, vpd, letter)
-            return history(row, await store.edits(connection, vpd, letter), reveal=True)
+            return to_edit_history(row, await store.list_edits(connection, vpd, letter), reveal=True)
 
     router.include_router(console.router)
     return replace(console, build_router=lambda: router)
 
 
 async def _get_row(connection: AsyncConnection, vpd: str, letter: str) -> store.AnyRow:
-    row = await store.find(connection, vpd, letter)
+    row = await store.find_letter(connection, vpd, letter)
     if row is None:
         raise HTTPException(404, "no such dead letter in this trust")
     return row

@@ -9,12 +9,12 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final
 
-from sandbox.esr.format import add_months, day_text, is_moment, moment_text, parse_day, values_of
+from sandbox.esr.format import add_months, format_day, is_timestamp, format_timestamp, parse_day, parse_fields
 from sandbox.esr.hr import add_achievement
-from sandbox.esr.ledger import Ledger, Reference, Values
+from sandbox.esr.ledger import Ledger, LoadedReference, RecordValues
 
 # Maximum length of each text column. Dates are validated separately.
-_LENGTHS: Final = {
+_MAX_LENGTHS: Final = {
     "lms_reference": 50,
     "vpd_code": 3,
     "person_id": 30,
@@ -49,7 +49,7 @@ _COPIED: Final = ("proficiency_level", "certification_date", "certification_meth
 
 
 @dataclass(frozen=True, slots=True)
-class Verdict:
+class RecordResult:
     """The confirmation for one record. ``code`` is empty if there is no error or warning."""
 
     status: str = "SUCCESS"
@@ -60,15 +60,15 @@ class Verdict:
     element_id: str = ""
 
 
-def _fail(code: str, text: str) -> Verdict:
-    return Verdict("FAIL", "ERROR", code, text)
+def _fail(code: str, text: str) -> RecordResult:
+    return RecordResult("FAIL", "ERROR", code, text)
 
 
-def _warn(code: str, text: str, element_id: str) -> Verdict:
-    return Verdict("SUCCESS", "WARNING", code, text, element_id=element_id)
+def _warn(code: str, text: str, element_id: str) -> RecordResult:
+    return RecordResult("SUCCESS", "WARNING", code, text, element_id=element_id)
 
 
-class Judge:
+class RecordLoader:
     """Validates and loads the records of one completion file, in one ledger transaction."""
 
     def __init__(self, ledger: Ledger, vpd: str, now: datetime) -> None:
@@ -76,183 +76,183 @@ class Judge:
         self._vpd = vpd
         self._now = now
 
-    def judge(self, fields: list[str]) -> Verdict:
+    def load_record(self, fields: list[str]) -> RecordResult:
         """Validate one record, store its achievement if it is valid, and return the result."""
         if fields[0] == "TCA":
-            return self._completion(values_of(fields))
+            return self._process_completion(parse_fields(fields))
         if fields[0] == "TCD":
-            return self._withdrawal(fields[1])
+            return self._process_withdrawal(fields[1])
         # Strict on purpose: a sender that invents record types should see it, although ESR may only warn.
         return _fail("R105", "Record type not known")
 
-    def _completion(self, given: Values) -> Verdict:
-        before = self._ledger.reference(given["lms_reference"])
-        verdict = _field_fault(given, self._vpd)
-        if verdict is None:
-            verdict = self._first_time(given) if before is None else _again(given, before)
-        return replace(verdict, person_id=given["person_id"])
+    def _process_completion(self, record: RecordValues) -> RecordResult:
+        previous = self._ledger.get_reference(record["lms_reference"])
+        result = _check_fields(record, self._vpd)
+        if result is None:
+            result = self._process_new_reference(record) if previous is None else _check_repeat(record, previous)
+        return replace(result, person_id=record["person_id"])
 
-    def _first_time(self, given: Values) -> Verdict:
-        rules: tuple[Callable[[Values], Verdict | None], ...] = (
-            self._wrong_person,
-            self._wrong_competence,
-            self._wrong_dates,
-            self._unknown_original,
-            self._held_already,
-            self._out_of_scope,
+    def _process_new_reference(self, record: RecordValues) -> RecordResult:
+        rules: tuple[Callable[[RecordValues], RecordResult | None], ...] = (
+            self._check_person,
+            self._check_competence,
+            self._check_dates,
+            self._check_original,
+            self._check_duplicate,
+            self._check_scope,
         )
         for rule in rules:
-            if verdict := rule(given):
-                return verdict
-        return self._load(given)
+            if result := rule(record):
+                return result
+        return self._load(record)
 
-    def _wrong_person(self, given: Values) -> Verdict | None:
-        person = self._ledger.latest("PRA", given["person_id"])
+    def _check_person(self, record: RecordValues) -> RecordResult | None:
+        person = self._ledger.get_latest("PRA", record["person_id"])
         if person is None:
-            return _fail("B201", f"Person ID {given['person_id']} is not known to the receiver")
-        if person["last_name"].casefold() != given["last_name"].casefold():
+            return _fail("B201", f"Person ID {record['person_id']} is not known to the receiver")
+        if person["last_name"].casefold() != record["last_name"].casefold():
             return _fail("B202", "Last name does not match the name held for this person")
         return None
 
-    def _wrong_competence(self, given: Values) -> Verdict | None:
-        competence = self._ledger.latest("CDA", given["competence_id"])
+    def _check_competence(self, record: RecordValues) -> RecordResult | None:
+        competence = self._ledger.get_latest("CDA", record["competence_id"])
         if competence is None:
             return _fail("B204", "Competence ID not known in this VPD")
-        ended = bool(competence.get("date_to")) and competence["date_to"] < given["date_from"]
-        if ended or competence["competence_name"] != given["competence_name"]:
+        ended = bool(competence.get("date_to")) and competence["date_to"] < record["date_from"]
+        if ended or competence["competence_name"] != record["competence_name"]:
             return _fail("B205", "Competence name does not match the ID, or the competence has ended")
         return None
 
-    def _wrong_dates(self, given: Values) -> Verdict | None:
-        if given["date_from"] > day_text(self._now.date()):
+    def _check_dates(self, record: RecordValues) -> RecordResult | None:
+        if record["date_from"] > format_day(self._now.date()):
             return _fail("B206", "Date achieved is in the future")
-        if given["date_to"] and given["date_to"] < given["date_from"]:
+        if record["date_to"] and record["date_to"] < record["date_from"]:
             return _fail("B207", "Expiry is before the date achieved")
         return None
 
-    def _unknown_original(self, given: Values) -> Verdict | None:
-        if given["change_reason"] != "CORRECTION":
+    def _check_original(self, record: RecordValues) -> RecordResult | None:
+        if record["change_reason"] != "CORRECTION":
             return None
-        original = self._ledger.reference(given["replaces_reference"])
+        original = self._ledger.get_reference(record["replaces_reference"])
         if original is None or not original.loaded:
             return _fail("B213", "No completion with this reference has been loaded")
         return None
 
-    def _held_already(self, given: Values) -> Verdict | None:
-        if given["change_reason"] == "CORRECTION":
+    def _check_duplicate(self, record: RecordValues) -> RecordResult | None:
+        if record["change_reason"] == "CORRECTION":
             return None
-        until = self._expiry(given)
-        for held in self._held(given):
-            if held["date_from"] == given["date_from"] and held.get("date_to", "") == until:
-                return _already(held["competency_element_id"])
-        newer = [one for one in self._held(given) if one["date_from"] > given["date_from"]]
+        until = self._expiry(record)
+        for achievement in self._existing_achievements(record):
+            if achievement["date_from"] == record["date_from"] and achievement.get("date_to", "") == until:
+                return _duplicate_warning(achievement["competency_element_id"])
+        newer = [achievement for achievement in self._existing_achievements(record) if achievement["date_from"] > record["date_from"]]
         if newer:
-            newest = max(newer, key=lambda one: one["date_from"])
+            newest = max(newer, key=lambda achievement: achievement["date_from"])
             text = "A newer achievement is held; not overwritten"
             return _warn("B209", text, newest["competency_element_id"])
         return None
 
-    def _out_of_scope(self, given: Values) -> Verdict | None:
-        if self._has_left(given["person_id"]):
+    def _check_scope(self, record: RecordValues) -> RecordResult | None:
+        if self._has_left(record["person_id"]):
             return None
-        for slice_ in self._ledger.of_person("ASA", given["person_id"]):
+        for slice_ in self._ledger.list_for_person("ASA", record["person_id"]):
             in_scope = slice_["system_assignment_status"] not in {"ACTIVE_APL", "TERM_ASSIGN"}
-            if in_scope and slice_["effective_start"] <= given["date_from"] <= slice_["effective_end"]:
+            if in_scope and slice_["effective_start"] <= record["date_from"] <= slice_["effective_end"]:
                 return None
-        return _fail("B203", f"No assignment or application in scope on {given['date_from']}")
+        return _fail("B203", f"No assignment or application in scope on {record['date_from']}")
 
-    def _load(self, given: Values) -> Verdict:
+    def _load(self, record: RecordValues) -> RecordResult:
         """Store the achievement under a new element id. A correction replaces the original."""
-        if given["change_reason"] == "CORRECTION":
-            self._take_back(given["replaces_reference"])
+        if record["change_reason"] == "CORRECTION":
+            self._remove_achievement(record["replaces_reference"])
         values = {
-            "competency_name": given["competence_name"],
-            "competence_id": given["competence_id"],
-            "date_from": given["date_from"],
-            "date_to": self._expiry(given),
-            "last_update": moment_text(self._now),
-            **{name: given[name] for name in _COPIED},
+            "competency_name": record["competence_name"],
+            "competence_id": record["competence_id"],
+            "date_from": record["date_from"],
+            "date_to": self._expiry(record),
+            "last_update": format_timestamp(self._now),
+            **{name: record[name] for name in _COPIED},
         }
-        element_id = add_achievement(self._ledger, self._vpd, given["person_id"], values)
-        self._ledger.remember(
-            Reference(given["lms_reference"], given["person_id"], element_id, _claim(given), loaded=True)
+        element_id = add_achievement(self._ledger, self._vpd, record["person_id"], values)
+        self._ledger.save_reference(
+            LoadedReference(record["lms_reference"], record["person_id"], element_id, _claim_key(record), loaded=True)
         )
-        if self._has_left(given["person_id"]):
+        if self._has_left(record["person_id"]):
             return _warn("B211", "Person has left", element_id)
-        return Verdict(element_id=element_id)
+        return RecordResult(element_id=element_id)
 
-    def _withdrawal(self, lms_reference: str) -> Verdict:
-        before = self._ledger.reference(lms_reference)
-        if before is None or not before.loaded:
+    def _process_withdrawal(self, lms_reference: str) -> RecordResult:
+        previous = self._ledger.get_reference(lms_reference)
+        if previous is None or not previous.loaded:
             return _fail("B213", "No completion with this reference has been loaded")
-        self._take_back(lms_reference)
-        return Verdict(person_id=before.person_id, element_id=before.element_id)
+        self._remove_achievement(lms_reference)
+        return RecordResult(person_id=previous.person_id, element_id=previous.element_id)
 
-    def _take_back(self, lms_reference: str) -> None:
-        before = self._ledger.reference(lms_reference)
-        if before is not None:
-            self._ledger.remove("CMA", before.element_id)
-            self._ledger.remember(replace(before, loaded=False))
+    def _remove_achievement(self, lms_reference: str) -> None:
+        previous = self._ledger.get_reference(lms_reference)
+        if previous is not None:
+            self._ledger.remove("CMA", previous.element_id)
+            self._ledger.save_reference(replace(previous, loaded=False))
 
-    def _held(self, given: Values) -> list[Values]:
-        mine = self._ledger.of_person("CMA", given["person_id"])
-        return [one for one in mine if one.get("competence_id") == given["competence_id"]]
+    def _existing_achievements(self, record: RecordValues) -> list[RecordValues]:
+        achievements = self._ledger.list_for_person("CMA", record["person_id"])
+        return [achievement for achievement in achievements if achievement.get("competence_id") == record["competence_id"]]
 
     def _has_left(self, person_id: str) -> bool:
-        person = self._ledger.latest("PRA", person_id) or {}
+        person = self._ledger.get_latest("PRA", person_id) or {}
         return person.get("system_person_type", "").startswith("EX_")
 
-    def _expiry(self, given: Mapping[str, str]) -> str:
+    def _expiry(self, record: Mapping[str, str]) -> str:
         """Return the expiry: the sender's, else the renewal period counted from the day achieved, same day."""
-        competence = self._ledger.latest("CDA", given["competence_id"]) or {}
-        achieved, years = parse_day(given["date_from"]), competence.get("renewal_period_frequency", "")
-        if given["date_to"] or achieved is None or not years:
-            return given["date_to"]
-        return day_text(add_months(achieved, 12 * int(years)))
+        competence = self._ledger.get_latest("CDA", record["competence_id"]) or {}
+        achieved, years = parse_day(record["date_from"]), competence.get("renewal_period_frequency", "")
+        if record["date_to"] or achieved is None or not years:
+            return record["date_to"]
+        return format_day(add_months(achieved, 12 * int(years)))
 
 
-def _claim(given: Mapping[str, str]) -> str:
-    return "|".join((given["person_id"], given["competence_id"], given["date_from"]))
+def _claim_key(record: Mapping[str, str]) -> str:
+    return "|".join((record["person_id"], record["competence_id"], record["date_from"]))
 
 
-def _again(given: Mapping[str, str], before: Reference) -> Verdict:
+def _check_repeat(record: Mapping[str, str], previous: LoadedReference) -> RecordResult:
     """Handle a reference that was loaded before: confirm an identical record and reject any other."""
-    if before.loaded and before.claim == _claim(given) and given["change_reason"] != "CORRECTION":
-        return _already(before.element_id)
+    if previous.loaded and previous.claim == _claim_key(record) and record["change_reason"] != "CORRECTION":
+        return _duplicate_warning(previous.element_id)
     return _fail("R104", "change_reason value is not in the list for a reference that was used before")
 
 
-def _already(element_id: str) -> Verdict:
+def _duplicate_warning(element_id: str) -> RecordResult:
     return _warn("B208", "Already held with the same dates; no change made", element_id)
 
 
-def _field_fault(given: Mapping[str, str], vpd: str) -> Verdict | None:
+def _check_fields(record: Mapping[str, str], vpd: str) -> RecordResult | None:
     """Return the first field that breaks the layout: missing, too long, not a date, or not in its list."""
-    for name in _missing(given):
+    for name in _missing_fields(record):
         return _fail("R101", f"{name} is mandatory")
-    for name, longest in _LENGTHS.items():
-        if len(given[name]) > longest:
-            return _fail("R102", f"{name} is longer than {longest}")
+    for name, max_length in _MAX_LENGTHS.items():
+        if len(record[name]) > max_length:
+            return _fail("R102", f"{name} is longer than {max_length}")
     for name in _DATES:
-        if given[name] and parse_day(given[name]) is None:
+        if record[name] and parse_day(record[name]) is None:
             return _fail("R103", f"{name} is not a valid date")
-    if not is_moment(given["last_update"]):
+    if not is_timestamp(record["last_update"]):
         return _fail("R103", "last_update is not a valid date")
-    return _list_fault(given, vpd)
+    return _check_value_lists(record, vpd)
 
 
-def _missing(given: Mapping[str, str]) -> list[str]:
-    missing = [name for name in _MANDATORY if not given[name]]
-    if not given["employee_number"] and not given["applicant_number"]:
+def _missing_fields(record: Mapping[str, str]) -> list[str]:
+    missing = [name for name in _MANDATORY if not record[name]]
+    if not record["employee_number"] and not record["applicant_number"]:
         missing.append("employee_number")
-    if given["change_reason"] == "CORRECTION" and not given["replaces_reference"]:
+    if record["change_reason"] == "CORRECTION" and not record["replaces_reference"]:
         missing.append("replaces_reference")
     return missing
 
 
-def _list_fault(given: Mapping[str, str], vpd: str) -> Verdict | None:
-    if given["vpd_code"] != vpd:
+def _check_value_lists(record: Mapping[str, str], vpd: str) -> RecordResult | None:
+    if record["vpd_code"] != vpd:
         return _fail("R104", "vpd_code value is not in the list")
-    if given["change_reason"] not in {"NEW", "CORRECTION", "RESEND"}:
+    if record["change_reason"] not in {"NEW", "CORRECTION", "RESEND"}:
         return _fail("R104", "change_reason value is not in the list")
     return None

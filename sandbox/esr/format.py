@@ -72,7 +72,7 @@ LAYOUTS: Final[Mapping[str, tuple[str, ...]]] = {kind: tuple(names.split()) for 
 _NAME = re.compile(r"CS_(?P<vpd>[0-9]{3})_CST_(?P<kind>[A-Z]{3})_(?P<date>[0-9]{8})_(?P<sequence>[0-9]{8})\.DAT")
 _FORBIDDEN = re.compile(r"[~\r\n]")
 _DAY = re.compile(r"[0-9]{8}")
-_MOMENT = re.compile(r"[0-9]{8} [0-9]{6}")
+_TIMESTAMP = re.compile(r"[0-9]{8} [0-9]{6}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +85,7 @@ class FileName:
     sequence: int
 
     def __str__(self) -> str:
-        return f"CS_{self.vpd}_CST_{self.kind}_{day_text(self.day)}_{self.sequence:08d}.DAT"
+        return f"CS_{self.vpd}_CST_{self.kind}_{format_day(self.day)}_{self.sequence:08d}.DAT"
 
 
 def parse_name(name: str) -> FileName | None:
@@ -97,19 +97,19 @@ def parse_name(name: str) -> FileName | None:
     return FileName(match["vpd"], match["kind"], day, int(match["sequence"]))
 
 
-def day_text(day: date) -> str:
+def format_day(day: date) -> str:
     """Format a date as ``YYYYMMDD``."""
     return f"{day:%Y%m%d}"
 
 
-def moment_text(moment: datetime) -> str:
+def format_timestamp(timestamp: datetime) -> str:
     """Format a UK local time as ``YYYYMMDD HHMMSS``."""
-    return f"{moment:%Y%m%d %H%M%S}"
+    return f"{timestamp:%Y%m%d %H%M%S}"
 
 
-def midnight(day: date) -> str:
+def format_midnight(day: date) -> str:
     """Format 00:00 on a day. File windows run from midnight to midnight."""
-    return f"{day_text(day)} 000000"
+    return f"{format_day(day)} 000000"
 
 
 def parse_day(text: str) -> date | None:
@@ -122,9 +122,9 @@ def parse_day(text: str) -> date | None:
         return None
 
 
-def is_moment(text: str) -> bool:
+def is_timestamp(text: str) -> bool:
     """Return whether the text is a valid ``YYYYMMDD HHMMSS``."""
-    if not _MOMENT.fullmatch(text) or parse_day(text[:8]) is None:
+    if not _TIMESTAMP.fullmatch(text) or parse_day(text[:8]) is None:
         return False
     return int(text[9:11]) < 24 and int(text[11:13]) < 60 and int(text[13:]) < 60
 
@@ -140,7 +140,7 @@ def add_months(day: date, months: int) -> date:
     raise ValueError(f"no such month: {year}-{month0 + 1}")
 
 
-def line(kind: str, values: Mapping[str, str]) -> str:
+def format_record(kind: str, values: Mapping[str, str]) -> str:
     """Format one record, without its line ending.
 
     Raises ValueError for an unknown column, and for a value containing a delimiter or line ending, because the format
@@ -155,23 +155,23 @@ def line(kind: str, values: Mapping[str, str]) -> str:
     return "~".join(fields)
 
 
-def split(record: str) -> list[str]:
+def split_record(record: str) -> list[str]:
     """Return the fields of one line, record type first."""
     return record.split("~")
 
 
-def values_of(fields: list[str]) -> dict[str, str]:
+def parse_fields(fields: list[str]) -> dict[str, str]:
     """Map column names to a record's fields. The caller has checked the field count."""
     return dict(zip(LAYOUTS[fields[0]], fields[1:], strict=True))
 
 
-def lines_of(content: bytes) -> list[str]:
+def split_lines(content: bytes) -> list[str]:
     """Return a file's non-blank lines. Only CR and LF end a line: 0x85 is data in ISO-8859-1."""
     text = content.decode(ENCODING).replace("\r\n", "\n").replace("\r", "\n")
-    return [one for one in text.split("\n") if one]
+    return [line for line in text.split("\n") if line]
 
 
-def compose(name: FileName, *, created: str, previous: str, current: str, records: Iterable[str]) -> bytes:
+def build_file(name: FileName, *, created: str, previous: str, current: str, records: Iterable[str]) -> bytes:
     """Return the bytes of a whole file: header, records, trailer with the number of records between the two.
 
     Raises UnicodeEncodeError when a value does not fit ISO-8859-1.

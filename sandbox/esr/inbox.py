@@ -4,57 +4,57 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from sandbox.esr.answers import Judge, Verdict
-from sandbox.esr.format import INTERFACE_VERSION, LAYOUTS, NEVER, FileName, is_moment, line, lines_of, parse_name, split
+from sandbox.esr.answers import RecordLoader, RecordResult
+from sandbox.esr.format import INTERFACE_VERSION, LAYOUTS, NEVER, FileName, is_timestamp, format_record, split_lines, parse_name, split_record
 from sandbox.esr.ledger import Ledger
-from sandbox.esr.mail import Answer, Mail
+from sandbox.esr.mail import StoredResult, FileLog
 from shared.errors import FileRefusedError
 
-EXPECTED: Final = "next CMP"
+NEXT_SEQUENCE_KEY: Final = "next CMP"
 
 
 @dataclass(frozen=True, slots=True)
-class Line:
+class ConfirmationLine:
     """The result of one record, with the fields that the confirmation echoes."""
 
     position: int
     kind: str
     reference: str
-    verdict: Verdict
+    verdict: RecordResult
 
-    def answer(self, confirmation: str) -> Answer:
+    def to_stored_result(self, confirmation: str) -> StoredResult:
         """Return the result in the form that the file log stores."""
-        said = self.verdict
-        return Answer(
-            confirmation, self.position, self.reference, said.status, said.code, said.person_id, said.element_id
+        result = self.verdict
+        return StoredResult(
+            confirmation, self.position, self.reference, result.status, result.code, result.person_id, result.element_id
         )
 
-    def record(self) -> str:
+    def format_cfd(self) -> str:
         """Format the CFD record. Only a loaded record has an ESR id."""
-        said = self.verdict
-        return line(
+        result = self.verdict
+        return format_record(
             "CFD",
             {
                 "record_position": str(self.position),
                 "confirmed_record_type": self.kind,
                 "echoed_reference": self.reference,
-                "load_status": said.status,
-                "message_type": said.kind,
-                "message_code": said.code,
-                "message_text": said.text,
-                "person_id": said.person_id,
-                "esr_record_id": said.element_id,
+                "load_status": result.status,
+                "message_type": result.kind,
+                "message_code": result.code,
+                "message_text": result.text,
+                "person_id": result.person_id,
+                "esr_record_id": result.element_id,
             },
         )
 
 
-def check_repeat(name: str, mail: Mail) -> None:
+def check_repeat(name: str, mail: FileLog) -> None:
     """Raise FileRefusedError if a file of this name was confirmed before, whatever its content."""
     if mail.is_name_known(name):
         raise FileRefusedError("F007", "File already loaded; ignored")
 
 
-def open_file(name: str, content: bytes, vpd: str, ledger: Ledger) -> list[list[str]]:
+def parse_completion_file(name: str, content: bytes, vpd: str, ledger: Ledger) -> list[list[str]]:
     """Return the fields of each record of a completion file. Raises FileRefusedError for a format error.
 
     The sequence starts at 1. A refused file consumes its number, and after a gap the sequence continues from the number
@@ -66,11 +66,11 @@ def open_file(name: str, content: bytes, vpd: str, ledger: Ledger) -> list[list[
     if parts.vpd != vpd:
         raise FileRefusedError("F004", f"VPD {parts.vpd} is not configured for this connection")
     _check_sequence(parts, ledger)
-    lines = [split(one) for one in lines_of(content)]
+    lines = [split_record(text) for text in split_lines(content)]
     _check_header(lines[:1], name, vpd)
     records = lines[1:-1]
     if len(lines) < 2 or lines[-1] != ["TRL", str(len(records))]:
-        raise _bad_trailer(lines[1:])
+        raise _trailer_error(lines[1:])
     for position, fields in enumerate(records, start=1):
         expected = len(LAYOUTS.get(fields[0], fields[1:])) + 1
         if len(fields) != expected:
@@ -80,8 +80,8 @@ def open_file(name: str, content: bytes, vpd: str, ledger: Ledger) -> list[list[
 
 
 def _check_sequence(parts: FileName, ledger: Ledger) -> None:
-    expected = int(ledger.setting(EXPECTED) or 1)
-    ledger.set(EXPECTED, str(max(expected, parts.sequence + 1)))
+    expected = int(ledger.get_setting(NEXT_SEQUENCE_KEY) or 1)
+    ledger.set_setting(NEXT_SEQUENCE_KEY, str(max(expected, parts.sequence + 1)))
     if parts.sequence != expected:
         raise FileRefusedError("F006", f"Sequence gap: expected {expected}, received {parts.sequence}; file held")
 
@@ -89,8 +89,8 @@ def _check_sequence(parts: FileName, ledger: Ledger) -> None:
 def _check_header(first: list[list[str]], name: str, vpd: str) -> None:
     header = first[0] if first else []
     # A sender's first file has the null timestamp as its previous run, like a full file.
-    times = [*header[2:3], *header[5:6], *(one for one in header[4:5] if one != NEVER)]
-    if len(header) != 7 or header[0] != "HDR" or not all(map(is_moment, times)):
+    times = [*header[2:3], *header[5:6], *(previous_run for previous_run in header[4:5] if previous_run != NEVER)]
+    if len(header) != 7 or header[0] != "HDR" or not all(map(is_timestamp, times)):
         raise FileRefusedError("F002", "Header missing or has the wrong number of columns")
     if header[1].upper() != name.upper():
         raise FileRefusedError("F003", "File name in the header differs from the file's name")
@@ -100,26 +100,26 @@ def _check_header(first: list[list[str]], name: str, vpd: str) -> None:
         raise FileRefusedError("F009", f"Interface version {header[6]} not supported")
 
 
-def _bad_trailer(after_header: list[list[str]]) -> FileRefusedError:
-    found = [one for one in after_header if one[0] != "TRL"]
-    trailers = [one for one in after_header if one[0] == "TRL"]
+def _trailer_error(after_header: list[list[str]]) -> FileRefusedError:
+    records = [fields for fields in after_header if fields[0] != "TRL"]
+    trailers = [fields for fields in after_header if fields[0] == "TRL"]
     stated = trailers[0][1] if trailers and len(trailers[0]) == 2 else "none"
-    return FileRefusedError("F005", f"Trailer missing or count {stated} differs from {len(found)} records")
+    return FileRefusedError("F005", f"Trailer missing or count {stated} differs from {len(records)} records")
 
 
-def judge_all(records: list[list[str]], ledger: Ledger, vpd: str, now: datetime) -> list[Line]:
+def load_records(records: list[list[str]], ledger: Ledger, vpd: str, now: datetime) -> list[ConfirmationLine]:
     """Load every record of a valid file and return the results in file order."""
-    judge = Judge(ledger, vpd, now)
+    loader = RecordLoader(ledger, vpd, now)
     return [
-        Line(position, fields[0], fields[1] if len(fields) > 1 else "", judge.judge(fields))
+        ConfirmationLine(position, fields[0], fields[1] if len(fields) > 1 else "", loader.load_record(fields))
         for position, fields in enumerate(records, start=1)
     ]
 
 
-def summary(name: str, lines: list[Line]) -> str:
+def format_summary(name: str, lines: list[ConfirmationLine]) -> str:
     """Format the CFH record of a processed file, with the totals of its records."""
-    failed = sum(one.verdict.status == "FAIL" for one in lines)
-    warned = sum(one.verdict.status == "SUCCESS" and one.verdict.kind == "WARNING" for one in lines)
+    failed = sum(entry.verdict.status == "FAIL" for entry in lines)
+    warned = sum(entry.verdict.status == "SUCCESS" and entry.verdict.kind == "WARNING" for entry in lines)
     values = {
         "confirmed_file": name,
         "file_status": "PARTIAL" if failed else "SUCCESS",
@@ -131,13 +131,13 @@ def summary(name: str, lines: list[Line]) -> str:
     if failed:
         text = f"{failed} of {len(lines)} records {'was' if failed == 1 else 'were'} not loaded"
         values |= {"message_type": "WARNING", "message_code": "F000", "message_text": text}
-    return line("CFH", values)
+    return format_record("CFH", values)
 
 
-def refused(name: str, refusal: FileRefusedError) -> str:
+def format_refusal(name: str, refusal: FileRefusedError) -> str:
     """Format the CFH record of a file that was refused as a whole."""
     repeat = refusal.file_code == "F007"
-    return line(
+    return format_record(
         "CFH",
         {
             "confirmed_file": name,

@@ -12,7 +12,7 @@ from datetime import date, timedelta
 from typing import Final
 
 from sandbox import database
-from sandbox.esr.format import END_OF_TIME, day_text, line
+from sandbox.esr.format import END_OF_TIME, format_day, format_record
 
 SENT: Final = 0
 NEXT_FILE: Final = 1
@@ -69,7 +69,7 @@ _FIRST_NUMBERS: Final = {
     "requirement": 11000001,
 }
 
-Values = dict[str, str]
+RecordValues = dict[str, str]
 
 
 def key_column(kind: str) -> str:
@@ -79,7 +79,7 @@ def key_column(kind: str) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Reference:
+class LoadedReference:
     """A completion reference that has been loaded at some time.
 
     ``claim`` identifies the completion (person, competence, date achieved). ``loaded`` becomes false when it is
@@ -99,16 +99,16 @@ class Ledger:
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._db = connection
 
-    def number(self, name: str) -> int:
+    def next_number(self, name: str) -> int:
         """Return the next number of a kind: person, assignment, employee, element, feed, ..."""
-        return database.counter(self._db, name, _FIRST_NUMBERS.get(name, 1))
+        return database.next_number(self._db, name, _FIRST_NUMBERS.get(name, 1))
 
-    def setting(self, name: str) -> str | None:
+    def get_setting(self, name: str) -> str | None:
         """Return a stored setting, or None."""
         row = self._db.execute("select value from meta where name = ?", (name,)).fetchone()
         return str(row["value"]) if row else None
 
-    def set(self, name: str, value: str) -> None:
+    def set_setting(self, name: str, value: str) -> None:
         """Store a setting."""
         self._db.execute("insert or replace into meta (name, value) values (?, ?)", (name, value))
 
@@ -133,35 +133,35 @@ class Ledger:
 
         A slice that started on the same day is replaced, so two slices of a record never have the same start.
         """
-        ended = {"effective_end": day_text(start - timedelta(days=1)), "last_update": changes["last_update"]}
+        ended = {"effective_end": format_day(start - timedelta(days=1)), "last_update": changes["last_update"]}
         self.put(kind, {**old, **ended})
-        self.put(kind, {**old, "effective_end": END_OF_TIME, **changes, "effective_start": day_text(start)})
+        self.put(kind, {**old, "effective_end": END_OF_TIME, **changes, "effective_start": format_day(start)})
 
     def remove(self, kind: str, key: str) -> None:
         """Delete all slices of a record and queue a delete record for the next changes file."""
         self._db.execute("delete from record where kind = ? and key = ?", (kind, key))
         self._db.execute("insert or replace into deletion values (?, ?, ?)", (_DELETES[kind], key, NEXT_FILE))
 
-    def latest(self, kind: str, key: str) -> Values | None:
+    def get_latest(self, kind: str, key: str) -> RecordValues | None:
         """Return the slice of a record that begins last."""
         row = self._db.execute(
             "select body from record where kind = ? and key = ? order by start desc limit 1", (kind, key)
         ).fetchone()
         return json.loads(row["body"]) if row else None
 
-    def of_person(self, kind: str, person_id: str) -> list[Values]:
+    def list_for_person(self, kind: str, person_id: str) -> list[RecordValues]:
         """Return a person's records of one type, all slices, in key and date order."""
         rows = self._db.execute(
             "select body from record where person = ? and kind = ? order by key, start", (person_id, kind)
         )
         return [json.loads(row["body"]) for row in rows]
 
-    def all(self, kind: str) -> list[Values]:
+    def list_records(self, kind: str) -> list[RecordValues]:
         """Return every record of one type."""
         rows = self._db.execute("select body from record where kind = ? order by key, start", (kind,))
         return [json.loads(row["body"]) for row in rows]
 
-    def keys(self, kind: str, *, sent: bool) -> list[str]:
+    def list_keys(self, kind: str, *, sent: bool) -> list[str]:
         """Return the keys of one record type; with ``sent``, only those already sent in a file."""
         condition = " and pending = 0" if sent else ""
         rows = self._db.execute(f"select key from record where kind = ?{condition} order by key", (kind,))  # noqa: S608
@@ -175,25 +175,25 @@ class Ledger:
         )
         return [row["key"] for row in rows]
 
-    def move(self, person_id: str, state: str) -> None:
+    def set_person_state(self, person_id: str, state: str) -> None:
         """Set a person's state: interviewed, applicant, employee, withdrawn or left."""
         self._db.execute("insert or replace into person values (?, ?)", (person_id, state))
 
-    def people(self, state: str) -> list[str]:
+    def list_people(self, state: str) -> list[str]:
         """Return the person ids in a state."""
         rows = self._db.execute("select person_id from person where state = ? order by person_id", (state,))
         return [row["person_id"] for row in rows]
 
-    def lines(self, kinds: Iterable[str], *, changed_only: bool) -> list[str]:
+    def format_lines(self, kinds: Iterable[str], *, changed_only: bool) -> list[str]:
         """Return the records of a file: types in the given order, delete records after the type they delete."""
         condition = f" and pending = {NEXT_FILE}" if changed_only else ""
-        found: list[str] = []
+        lines: list[str] = []
         for kind in kinds:
             query = f"select body from record where kind = ?{condition} order by key, start"  # noqa: S608
-            found += [line(kind, json.loads(row["body"])) for row in self._db.execute(query, (kind,))]
+            lines += [format_record(kind, json.loads(row["body"])) for row in self._db.execute(query, (kind,))]
             if changed_only and (delete := _DELETES.get(kind)):
-                found += self._deletions(delete)
-        return found
+                lines += self._format_deletions(delete)
+        return lines
 
     def mark_sent(self, *, everything: bool) -> None:
         """Mark the pending records as sent; with ``everything``, also those held back."""
@@ -205,16 +205,16 @@ class Ledger:
         """Queue the held-back records for the next file."""
         self._db.execute(f"update record set pending = {NEXT_FILE} where pending = {FILE_AFTER_NEXT}")  # noqa: S608
 
-    def reference(self, lms_reference: str) -> Reference | None:
+    def get_reference(self, lms_reference: str) -> LoadedReference | None:
         """Return a completion reference that has been loaded, None when it never was."""
         row = self._db.execute("select * from reference where lms_reference = ?", (lms_reference,)).fetchone()
-        return Reference(*row) if row else None
+        return LoadedReference(*row) if row else None
 
-    def remember(self, reference: Reference) -> None:
+    def save_reference(self, reference: LoadedReference) -> None:
         """Store that a completion reference was loaded or withdrawn."""
         self._db.execute("insert or replace into reference values (?, ?, ?, ?, ?)", astuple(reference))
 
-    def _deletions(self, kind: str) -> list[str]:
+    def _format_deletions(self, kind: str) -> list[str]:
         rows = self._db.execute(
             "select key from deletion where kind = ? and pending = ? order by key", (kind, NEXT_FILE)
         )

@@ -10,7 +10,7 @@ from sandbox.esr.format import FileName, write_atomically
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class StoredResult:
     """The result of one record in one confirmation file."""
 
     confirmation: str
@@ -22,7 +22,7 @@ class Answer:
     element_id: str
 
 
-class Mail:
+class FileLog:
     """The trust's log of outgoing and confirmed files, within one open transaction."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
@@ -36,11 +36,11 @@ class Mail:
         )
         return folder / str(name)
 
-    def is_ours(self, name: str) -> bool:
+    def is_outgoing(self, name: str) -> bool:
         """Return whether this ESR created a file of this name."""
         return self._db.execute("select 1 from outgoing where name = ?", (name,)).fetchone() is not None
 
-    def file_of(self, kind: str, day: date) -> Path | None:
+    def find_file(self, kind: str, day: date) -> Path | None:
         """Return the file of this kind created for a day, or None."""
         row = self._db.execute(
             "select folder, name from outgoing where kind = ? and day = ?", (kind, day.isoformat())
@@ -54,13 +54,13 @@ class Mail:
             write_atomically(Path(folder, name), content)
             self._db.execute("update outgoing set content = null where name = ?", (name,))
 
-    def see_inbox(self, names: Iterable[str]) -> None:
+    def sync_inbox(self, names: Iterable[str]) -> None:
         """Record which confirmed files have left the inbox. A name that reappears later is a duplicate."""
         present = set(names)
         known = {row["name"] for row in self._db.execute("select distinct name from answered where present = 1")}
-        self._db.executemany("update answered set present = 0 where name = ?", [(one,) for one in known - present])
+        self._db.executemany("update answered set present = 0 where name = ?", [(name,) for name in known - present])
 
-    def is_answered(self, name: str, digest: str) -> bool:
+    def is_confirmed(self, name: str, digest: str) -> bool:
         """Return whether exactly this file was confirmed and has been in the inbox ever since."""
         row = self._db.execute(
             "select 1 from answered where name = ? and digest = ? and present = 1", (name, digest)
@@ -71,17 +71,17 @@ class Mail:
         """Return whether a file of this name was confirmed before, whatever its content."""
         return self._db.execute("select 1 from answered where name = ?", (name,)).fetchone() is not None
 
-    def note_answered(self, name: str, digest: str) -> None:
+    def mark_confirmed(self, name: str, digest: str) -> None:
         """Record that a file has been confirmed."""
         self._db.execute("insert or replace into answered values (?, ?, 1)", (name, digest))
 
-    def note_answer(self, answer: Answer) -> None:
+    def save_result(self, result: StoredResult) -> None:
         """Store the result of one record."""
-        self._db.execute("insert into answer values (?, ?, ?, ?, ?, ?, ?)", astuple(answer))
+        self._db.execute("insert into answer values (?, ?, ?, ?, ?, ?, ?)", astuple(result))
 
-    def answers(self, lms_reference: str) -> list[Answer]:
+    def list_results(self, lms_reference: str) -> list[StoredResult]:
         """Return all results for a reference, oldest first."""
         rows = self._db.execute(
             "select * from answer where lms_reference = ? order by confirmation, position", (lms_reference,)
         )
-        return [Answer(*row) for row in rows]
+        return [StoredResult(*row) for row in rows]

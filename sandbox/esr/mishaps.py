@@ -5,43 +5,43 @@ from dataclasses import replace
 from datetime import datetime
 from random import Random
 
-from sandbox.esr.format import FileName, compose, line, lines_of, moment_text, split
+from sandbox.esr.format import FileName, build_file, format_record, split_lines, format_timestamp, split_record
 
 
-def cut_short(content: bytes) -> bytes:
+def drop_last_record(content: bytes) -> bytes:
     """Remove the last data record but leave the trailer's count, which gives F005."""
-    lines = lines_of(content)
+    lines = split_lines(content)
     return ("\r\n".join((*lines[:-2], lines[-1])) + "\r\n").encode("iso-8859-1")
 
 
-def with_records(content: bytes, change: Callable[[list[str]], list[str]]) -> bytes:
+def rewrite_records(content: bytes, change: Callable[[list[str]], list[str]]) -> bytes:
     """Change a file's data records and correct the trailer's count."""
-    header, *records, _ = lines_of(content)
+    header, *records, _ = split_lines(content)
     changed = change(records)
     return ("\r\n".join((header, *changed, f"TRL~{len(changed)}")) + "\r\n").encode("iso-8859-1")
 
 
-def answered_in_part(content: bytes, dice: Random) -> bytes:
+def drop_some_results(content: bytes, rng: Random) -> bytes:
     """Remove random results from a confirmation, leaving its summary unchanged."""
-    return with_records(content, lambda records: [*records[:1], *(one for one in records[1:] if dice.random() < 0.5)])
+    return rewrite_records(content, lambda records: [*records[:1], *(record for record in records[1:] if rng.random() < 0.5)])
 
 
-def with_a_stranger(content: bytes) -> bytes:
+def add_unknown_result(content: bytes) -> bytes:
     """Add a result for a record that was never sent."""
-    stranger = {
+    unknown = {
         "record_position": "999",
         "confirmed_record_type": "TCA",
         "echoed_reference": "L000-4040404040",
         "load_status": "SUCCESS",
     }
-    return with_records(content, lambda records: [*records, line("CFD", stranger)])
+    return rewrite_records(content, lambda records: [*records, format_record("CFD", unknown)])
 
 
-def said_again(name: FileName, content: bytes, sequence: int, now: datetime) -> tuple[FileName, bytes]:
+def renumber_confirmation(name: FileName, content: bytes, sequence: int, now: datetime) -> tuple[FileName, bytes]:
     """Return a copy of a confirmation under another sequence number."""
-    again = replace(name, day=now.date(), sequence=sequence)
-    header, *records, _ = lines_of(content)
-    previous = split(header)[4]
-    current = split(header)[5]
-    made = moment_text(now.replace(tzinfo=None))
-    return again, compose(again, created=made, previous=previous, current=current, records=records)
+    new_name = replace(name, day=now.date(), sequence=sequence)
+    header, *records, _ = split_lines(content)
+    previous = split_record(header)[4]
+    current = split_record(header)[5]
+    created = format_timestamp(now.replace(tzinfo=None))
+    return new_name, build_file(new_name, created=created, previous=previous, current=current, records=records)

@@ -13,7 +13,7 @@ from typing import Final
 from sandbox.esr import mishaps as esr_mishaps
 from sandbox.esr.format import FileName, parse_name, write_atomically
 
-SAID_AGAIN: Final = 50_000_000
+DUPLICATE_SEQUENCE_OFFSET: Final = 50_000_000
 """Added to the sequence number of a duplicated confirmation. ESR's own sequence never gets this high."""
 
 
@@ -22,7 +22,7 @@ class ChangedFileError(Exception):
 
 
 @dataclass(frozen=True, slots=True)
-class Mishaps:
+class FaultRates:
     """The probability of each fault, for completion files (``sent_...``) and for confirmations."""
 
     sent_lost: float = 0.0
@@ -37,109 +37,109 @@ class Mishaps:
     with_a_stranger: float = 0.0
 
 
-CALM: Final = Mishaps()
+NO_FAULTS: Final = FaultRates()
 
-ROUGH: Final = Mishaps(
+FREQUENT_FAULTS: Final = FaultRates(
     sent_lost=0.05, sent_late=0.05, sent_damaged=0.05, sent_twice=0.05, lost=0.07, late=0.07, twice=0.05,
     said_again=0.05, in_part=0.07, with_a_stranger=0.05,
 )  # fmt: skip
 
 
 @dataclass(slots=True)
-class Post:
+class UnreliableTransport:
     """Transfers one trust's files between the bridge's folder and ESR's."""
 
-    here: Path
-    there: Path
-    dice: Random
-    mishaps: Mishaps = CALM
+    bridge_folder: Path
+    esr_folder: Path
+    rng: Random
+    fault_rates: FaultRates = NO_FAULTS
     sent: dict[str, bytes] = field(default_factory=dict)
     """Every file that the bridge sent, as first seen."""
-    happened: list[str] = field(default_factory=list)
+    injected_faults: list[str] = field(default_factory=list)
     """The faults injected so far, each with its file name."""
-    _brought: set[str] = field(default_factory=set)
-    _waiting: list[tuple[datetime, Path, bytes]] = field(default_factory=list)
+    _received: set[str] = field(default_factory=set)
+    _delayed: list[tuple[datetime, Path, bytes]] = field(default_factory=list)
 
-    def carry(self, now: datetime) -> None:
+    def transfer(self, now: datetime) -> None:
         """Transfer new files in both directions, then the delayed files that are due.
 
         ``now`` is UK local time. Raises ChangedFileError.
         """
-        for path in _files(self.here / "to-esr"):
-            self._take_there(path.name, path.read_bytes(), now)
-        for path in _files(self.there / "from-esr"):
-            if path.name not in self._brought:
-                self._brought.add(path.name)
-                self._bring_here(path.name, path.read_bytes(), now)
-        due = [one for one in self._waiting if one[0] <= now]
-        self._waiting = [one for one in self._waiting if one[0] > now]
+        for path in _list_files(self.bridge_folder / "to-esr"):
+            self._send_to_esr(path.name, path.read_bytes(), now)
+        for path in _list_files(self.esr_folder / "from-esr"):
+            if path.name not in self._received:
+                self._received.add(path.name)
+                self._send_to_bridge(path.name, path.read_bytes(), now)
+        due = [entry for entry in self._delayed if entry[0] <= now]
+        self._delayed = [entry for entry in self._delayed if entry[0] > now]
         for _, path, content in due:
             write_atomically(path, content)
 
-    def collected(self) -> None:
+    def clear_esr_inbox(self) -> None:
         """Empty ESR's inbox, as ESR does once a day."""
-        for path in _files(self.there / "to-esr"):
+        for path in _list_files(self.esr_folder / "to-esr"):
             path.unlink()
 
-    def _take_there(self, name: str, content: bytes, now: datetime) -> None:
+    def _send_to_esr(self, name: str, content: bytes, now: datetime) -> None:
         if name in self.sent:
             if self.sent[name] != content:
                 raise ChangedFileError(name)
             return
         self.sent[name] = content
-        inbox = self.there / "to-esr" / name
+        inbox = self.esr_folder / "to-esr" / name
         parts = parse_name(name)
         if parts is None or parts.kind != "CMP":
             write_atomically(inbox, content)
             return
-        match self._mishap(name, "sent_lost", "sent_late", "sent_damaged", "sent_twice"):
+        match self._choose_fault(name, "sent_lost", "sent_late", "sent_damaged", "sent_twice"):
             case "sent_lost":
                 return
             case "sent_late":
-                self._waiting.append((now + timedelta(days=1, hours=1), inbox, content))
+                self._delayed.append((now + timedelta(days=1, hours=1), inbox, content))
                 return
             case "sent_damaged":
-                content = esr_mishaps.cut_short(content)
+                content = esr_mishaps.drop_last_record(content)
             case "sent_twice":
-                self._waiting.append((now + timedelta(days=2), inbox, content))
+                self._delayed.append((now + timedelta(days=2), inbox, content))
         write_atomically(inbox, content)
 
-    def _bring_here(self, name: str, content: bytes, now: datetime) -> None:
-        inbox = self.here / "from-esr" / name
+    def _send_to_bridge(self, name: str, content: bytes, now: datetime) -> None:
+        inbox = self.bridge_folder / "from-esr" / name
         parts = parse_name(name)
         if parts is None or parts.kind != "CMC":
             write_atomically(inbox, content)
             return
-        match self._mishap(name, "lost", "late", "twice", "said_again", "in_part", "with_a_stranger"):
+        match self._choose_fault(name, "lost", "late", "twice", "said_again", "in_part", "with_a_stranger"):
             case "lost":
                 return
             case "late":
-                self._waiting.append((now + timedelta(days=self.dice.randint(1, 6)), inbox, content))
+                self._delayed.append((now + timedelta(days=self.rng.randint(1, 6)), inbox, content))
                 return
             case "twice":
-                self._waiting.append((now + timedelta(days=1), inbox, content))
+                self._delayed.append((now + timedelta(days=1), inbox, content))
             case "said_again":
-                again, copy = esr_mishaps.said_again(parts, content, self._number(parts), now + timedelta(days=1))
-                self._waiting.append((now + timedelta(days=1), inbox.with_name(str(again)), copy))
+                new_name, copy = esr_mishaps.renumber_confirmation(parts, content, self._duplicate_sequence(parts), now + timedelta(days=1))
+                self._delayed.append((now + timedelta(days=1), inbox.with_name(str(new_name)), copy))
             case "in_part":
-                content = esr_mishaps.answered_in_part(content, self.dice)
+                content = esr_mishaps.drop_some_results(content, self.rng)
             case "with_a_stranger":
-                content = esr_mishaps.with_a_stranger(content)
+                content = esr_mishaps.add_unknown_result(content)
         write_atomically(inbox, content)
 
-    def _number(self, parts: FileName) -> int:
-        return SAID_AGAIN + parts.sequence
+    def _duplicate_sequence(self, parts: FileName) -> int:
+        return DUPLICATE_SEQUENCE_OFFSET + parts.sequence
 
-    def _mishap(self, name: str, *kinds: str) -> str:
+    def _choose_fault(self, name: str, *kinds: str) -> str:
         """Choose at most one of these faults for a file."""
         for kind in kinds:
-            if self.dice.random() < getattr(self.mishaps, kind):
-                self.happened.append(f"{kind} {name}")
+            if self.rng.random() < getattr(self.fault_rates, kind):
+                self.injected_faults.append(f"{kind} {name}")
                 return kind
         return ""
 
 
-def _files(folder: Path) -> list[Path]:
+def _list_files(folder: Path) -> list[Path]:
     if not folder.is_dir():
         return []
     return sorted(path for path in folder.iterdir() if path.is_file() and not path.name.startswith("."))

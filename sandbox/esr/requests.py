@@ -3,11 +3,11 @@
 from datetime import date, datetime, time
 from typing import Final
 
-from sandbox.esr.confirmations import BrokenReturnError, check_name, strict_lines
-from sandbox.esr.format import is_moment, split
+from sandbox.esr.confirmations import InvalidInboundFileError, check_name, split_crlf_lines
+from sandbox.esr.format import is_timestamp, split_record
 
 # Every request has this sequence number. Requests differ only in their day.
-NUMBER: Final = 1
+REQUEST_SEQUENCE: Final = 1
 
 
 def read_request(name: str, content: bytes, vpd: str, now: datetime, sent_up_to: date | None) -> date:
@@ -18,19 +18,19 @@ def read_request(name: str, content: bytes, vpd: str, now: datetime, sent_up_to:
     missed or repeated. Raises InvalidInboundFileError.
     """
     parts = check_name(name, "CSR", vpd)
-    lines = [split(one) for one in strict_lines(content)]
+    lines = [split_record(one) for one in split_crlf_lines(content)]
     if len(lines) != 1 or len(lines[0]) != 3 or lines[0][:2] != ["HDR", name]:
-        raise BrokenReturnError("a request is one line: HDR, its own name, a moment")
-    if parts.sequence != NUMBER:
-        raise BrokenReturnError(f"a request is numbered {NUMBER:08d}")
+        raise InvalidInboundFileError("a request is one line: HDR, its own name, a moment")
+    if parts.sequence != REQUEST_SEQUENCE:
+        raise InvalidInboundFileError(f"a request is numbered {REQUEST_SEQUENCE:08d}")
     text = lines[0][2]
-    if not is_moment(text):
-        raise BrokenReturnError("the moment is none")
-    moment = datetime.strptime(text, "%Y%m%d %H%M%S")  # noqa: DTZ007 - UK local time, as the files have it
-    if moment.time() != time.min:
-        raise BrokenReturnError("the moment is no midnight, and windows end at midnight")
-    if moment.date() != parts.day:
-        raise BrokenReturnError("the name tells another day than the moment")
-    if now >= moment or (sent_up_to is not None and moment.date() < sent_up_to):
-        raise BrokenReturnError("the request came after its moment: that window is closed")
-    return moment.date()
+    if not is_timestamp(text):
+        raise InvalidInboundFileError("the moment is none")
+    requested_at = datetime.strptime(text, "%Y%m%d %H%M%S")  # noqa: DTZ007 - UK local time, as the files have it
+    if requested_at.time() != time.min:
+        raise InvalidInboundFileError("the moment is no midnight, and windows end at midnight")
+    if requested_at.date() != parts.day:
+        raise InvalidInboundFileError("the name tells another day than the moment")
+    if now >= requested_at or (sent_up_to is not None and requested_at.date() < sent_up_to):
+        raise InvalidInboundFileError("the request came after its moment: that window is closed")
+    return requested_at.date()

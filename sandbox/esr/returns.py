@@ -8,50 +8,50 @@ from dataclasses import astuple
 from datetime import date, datetime
 from pathlib import Path
 
-from sandbox.esr.confirmations import BrokenReturnError, Confirmed, Refused, read_confirmation
-from sandbox.esr.format import LAYOUTS, parse_name, split
+from sandbox.esr.confirmations import InvalidInboundFileError, FileConfirmation, RejectedRecord, read_confirmation
+from sandbox.esr.format import LAYOUTS, parse_name, split_record
 from sandbox.esr.ledger import key_column
 from sandbox.esr.requests import read_request
 
 
-class Returns:
+class FeedResponses:
     """The records sent in each feed file and the responses to them, within one open transaction."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._db = connection
 
-    def note_sent(self, file: str, records: Iterable[str]) -> None:
+    def record_sent(self, file: str, records: Iterable[str]) -> None:
         """Store the type and key of each record of a feed file, in file order."""
-        body = zlib.compress("\n".join("~".join(_sent_as(split(one))) for one in records).encode())
+        body = zlib.compress("\n".join("~".join(_record_key(split_record(record))) for record in records).encode())
         self._db.execute("insert or ignore into sent values (?, ?)", (file, body))
 
-    def sent(self, file: str) -> Sequence[tuple[str, str]] | None:
+    def get_sent_records(self, file: str) -> Sequence[tuple[str, str]] | None:
         """Return type and key of each record of a feed file, None when no such file was sent."""
         row = self._db.execute("select body from sent where name = ?", (file,)).fetchone()
         if row is None:
             return None
         text = zlib.decompress(row["body"]).decode()
-        return [(kind, key) for kind, _, key in (one.partition("~") for one in text.split("\n"))] if text else []
+        return [(kind, key) for kind, _, key in (record.partition("~") for record in text.split("\n"))] if text else []
 
-    def take(self, folder: Path, vpd: str, now: datetime, sent_up_to: date | None) -> None:
+    def read_folder(self, folder: Path, vpd: str, now: datetime, sent_up_to: date | None) -> None:
         """Read the new confirmations and requests in ``folder``; ``now`` is naive UK time.
 
         An invalid file, or one that reuses a name with other bytes, is recorded as a violation.
         """
-        for path in sorted(folder.glob("*"), key=_order):
-            kind = _kind(path)
+        for path in sorted(folder.glob("*"), key=_sort_key):
+            kind = _response_kind(path)
             if not kind or not self._is_new(path.name, content := path.read_bytes()):
                 continue
             try:
                 if kind == "CTC":
-                    self._keep(*read_confirmation(path.name, content, vpd, self.sent))
+                    self._save_confirmation(*read_confirmation(path.name, content, vpd, self.get_sent_records))
                 else:
                     day = read_request(path.name, content, vpd, now, sent_up_to)
                     self._db.execute("insert or ignore into request values (?, '')", (day.isoformat(),))
-            except BrokenReturnError as error:
-                self.complain(path.name, str(error))
+            except InvalidInboundFileError as error:
+                self.record_violation(path.name, str(error))
 
-    def requested(self, up_to: date) -> list[date]:
+    def list_requested_days(self, up_to: date) -> list[date]:
         """Return the days up to ``up_to`` for which a requested full file has not been created, in order."""
         rows = self._db.execute("select day from request where file = '' and day <= ? order by day", (str(up_to),))
         return [date.fromisoformat(row["day"]) for row in rows]
@@ -60,57 +60,57 @@ class Returns:
         """Record the file that fulfilled a request."""
         self._db.execute("update request set file = ? where day = ?", (file, day.isoformat()))
 
-    def confirmed(self, file: str) -> Confirmed | None:
+    def get_confirmation(self, file: str) -> FileConfirmation | None:
         """Return a feed file's latest confirmation, preferring any status to DUPLICATE; None if there is none."""
         row = self._db.execute(
             "select * from confirmed where file = ? order by status = 'DUPLICATE', rowid desc", (file,)
         ).fetchone()
-        return Confirmed(*row) if row else None
+        return FileConfirmation(*row) if row else None
 
-    def refused(self, file: str) -> list[Refused]:
+    def list_rejected(self, file: str) -> list[RejectedRecord]:
         """Return the records of a feed file that were not loaded, in file order."""
         rows = self._db.execute("select position, code from refused where file = ? order by position", (file,))
-        return [Refused(*row) for row in rows]
+        return [RejectedRecord(*row) for row in rows]
 
-    def complain(self, file: str, text: str) -> None:
+    def record_violation(self, file: str, text: str) -> None:
         """Record that a file violates the protocol."""
         self._db.execute("insert into complaint values (?, ?)", (file, text))
 
-    def complaints(self) -> list[str]:
+    def list_violations(self) -> list[str]:
         """Return every violation, oldest first."""
         return [f"{row['file']}: {row['text']}" for row in self._db.execute("select * from complaint order by rowid")]
 
     def _is_new(self, name: str, content: bytes) -> bool:
         digest = hashlib.sha256(content).hexdigest()
-        heard = self._db.execute("select digest from heard where name = ?", (name,)).fetchall()
-        if digest in {row["digest"] for row in heard}:
+        received = self._db.execute("select digest from heard where name = ?", (name,)).fetchall()
+        if digest in {row["digest"] for row in received}:
             return False
         self._db.execute("insert into heard values (?, ?)", (name, digest))
-        if heard:
-            self.complain(name, "came again with other bytes")
-        return not heard
+        if received:
+            self.record_violation(name, "came again with other bytes")
+        return not received
 
-    def _keep(self, confirmed: Confirmed, refused: Iterable[Refused]) -> None:
-        before = self.confirmed(confirmed.file)
-        if confirmed.status != "DUPLICATE" and before is not None and before.status in ("SUCCESS", "PARTIAL"):
-            self.complain(confirmed.confirmation, f"{before.confirmation} has confirmed {confirmed.file} before")
+    def _save_confirmation(self, confirmed: FileConfirmation, refused: Iterable[RejectedRecord]) -> None:
+        previous = self.get_confirmation(confirmed.file)
+        if confirmed.status != "DUPLICATE" and previous is not None and previous.status in ("SUCCESS", "PARTIAL"):
+            self.record_violation(confirmed.confirmation, f"{previous.confirmation} has confirmed {confirmed.file} before")
             return
-        self._check_count(confirmed.confirmation)
+        self._check_sequence(confirmed.confirmation)
         self._db.execute("insert into confirmed values (?, ?, ?, ?, ?, ?, ?)", astuple(confirmed))
         self._db.executemany(
-            "insert into refused values (?, ?, ?)", [(confirmed.file, one.position, one.code) for one in refused]
+            "insert into refused values (?, ?, ?)", [(confirmed.file, record.position, record.code) for record in refused]
         )
 
-    def _check_count(self, name: str) -> None:
+    def _check_sequence(self, name: str) -> None:
         """Record a violation if confirmation numbers have a gap. The first may have any number."""
         parts = parse_name(name)
         row = self._db.execute("select confirmation from confirmed order by rowid desc").fetchone()
         last = parse_name(row["confirmation"]) if row else None
         if parts and last and parts.sequence != last.sequence + 1:
-            self.complain(name, f"number {last.sequence + 1:08d} was expected")
+            self.record_violation(name, f"number {last.sequence + 1:08d} was expected")
 
 
-def _sent_as(fields: list[str]) -> tuple[str, str]:
+def _record_key(fields: list[str]) -> tuple[str, str]:
     """Return a record's type and key. The key is empty if the record has an unexpected number of fields."""
     kind = fields[0]
     column = key_column(kind)
@@ -118,7 +118,7 @@ def _sent_as(fields: list[str]) -> tuple[str, str]:
     return (kind, fields[LAYOUTS[kind].index(column) + 1] if column and len(fields) == width else "")
 
 
-def _kind(path: Path) -> str:
+def _response_kind(path: Path) -> str:
     """Return CTC or CSR if the file name suggests one, in any letter case; otherwise an empty string."""
     upper = path.name.upper()
     if not upper.endswith(".DAT") or not path.is_file():
@@ -126,6 +126,6 @@ def _kind(path: Path) -> str:
     return next((kind for kind in ("CTC", "CSR") if f"_{kind}_" in upper), "")
 
 
-def _order(path: Path) -> tuple[int, date, str]:
+def _sort_key(path: Path) -> tuple[int, date, str]:
     parts = parse_name(path.name)
     return (parts.sequence, parts.day, path.name) if parts else (0, date.min, path.name)

@@ -16,29 +16,29 @@ from zoneinfo import ZoneInfo
 from sandbox import database
 from sandbox.esr import inbox as esr_inbox
 from sandbox.esr import trust
-from sandbox.esr.format import NEVER, FileName, compose, day_text, line, midnight, moment_text, parse_name
+from sandbox.esr.format import NEVER, FileName, build_file, format_day, format_record, format_midnight, format_timestamp, parse_name
 from sandbox.esr.ledger import SCHEMA, Ledger
-from sandbox.esr.mail import Mail
-from sandbox.esr.returns import Returns
-from sandbox.esr.truth import Truth
+from sandbox.esr.mail import FileLog
+from sandbox.esr.returns import FeedResponses
+from sandbox.esr.truth import EsrInspector
 from shared.errors import ConfigurationError, FileRefusedError
 
 LONDON: Final = ZoneInfo("Europe/London")
-_FULL: Final = ("ORA", "LCA", "POA", "CDA", "PRA", "ASA", "CMA")
+_FEED_RECORD_TYPES: Final = ("ORA", "LCA", "POA", "CDA", "PRA", "ASA", "CMA")
 _SENT_UP_TO: Final = "feed window end"
 _LAST_CONFIRMATION: Final = "last CMC run"
 
 # ESR creates its feed files at this time, for the window that ended at midnight.
-_CREATED: Final = time(3, 15)
+_FEED_CREATION_TIME: Final = time(3, 15)
 
 
 @dataclass(frozen=True, slots=True)
-class _Books:
+class _Stores:
     """The trust's stores, open for one transaction."""
 
     ledger: Ledger
-    mail: Mail
-    returns: Returns
+    file_log: FileLog
+    responses: FeedResponses
 
 
 class SandboxEsr:
@@ -51,22 +51,22 @@ class SandboxEsr:
         self._state = state
         self._vpd = vpd
         self._seed = seed
-        database.create(state, SCHEMA, {"vpd": vpd, "seed": str(seed)})
+        database.create_database(state, SCHEMA, {"vpd": vpd, "seed": str(seed)})
 
     def populate(self, people: int, day: date) -> None:
         """Generate the trust as at 00:00 on ``day``. Does nothing if it is already populated."""
-        with self._open() as books:
-            if books.ledger.setting("populated") is None:
-                trust.found(books.ledger, self._vpd, self._seed, people, day)
-                books.ledger.set("populated", day.isoformat())
+        with self._open() as stores:
+            if stores.ledger.get_setting("populated") is None:
+                trust.populate_trust(stores.ledger, self._vpd, self._seed, people, day)
+                stores.ledger.set_setting("populated", day.isoformat())
 
     def write_full(self, folder: Path, day: date) -> Path:
         """Write the full file (CSF) whose window ends at 00:00 on ``day``, or return the existing one."""
-        with self._open() as books:
-            path = books.mail.file_of("CSF", day)
+        with self._open() as stores:
+            path = stores.file_log.find_file("CSF", day)
             if path is None:
-                _check_window(books, day, least_days=0)
-                path = self._full(books, folder, day)
+                _check_window(stores, day, min_days=0)
+                path = self._queue_full_file(stores, folder, day)
         self._deliver()
         return path
 
@@ -78,12 +78,12 @@ class SandboxEsr:
         after it.
         """
         local = now.astimezone(LONDON) if now.tzinfo else now
-        with self._open() as books:
+        with self._open() as stores:
             paths = []
-            for day in books.returns.requested(local.date()):
-                self._live_up_to(books.ledger, day)
-                paths.append(self._full(books, folder, day))
-                books.returns.fulfil(day, paths[-1].name)
+            for day in stores.responses.list_requested_days(local.date()):
+                self._simulate_up_to(stores.ledger, day)
+                paths.append(self._queue_full_file(stores, folder, day))
+                stores.responses.fulfil(day, paths[-1].name)
         self._deliver()
         return paths
 
@@ -93,22 +93,22 @@ class SandboxEsr:
         Each file contains a competence of a person who only arrives in the next file and, ``with_faults``, one invalid
         record. Returns the existing file if this day was already written.
         """
-        with self._open() as books:
-            path = books.mail.file_of("CSC", day)
+        with self._open() as stores:
+            path = stores.file_log.find_file("CSC", day)
             if path is None:
-                previous = _check_window(books, day, least_days=1)
+                previous = _check_window(stores, day, min_days=1)
                 yesterday = day - timedelta(days=1)
-                self._live(books.ledger, yesterday)
-                records = books.ledger.lines(_FULL, changed_only=True)
+                self._simulate_day(stores.ledger, yesterday)
+                records = stores.ledger.format_lines(_FEED_RECORD_TYPES, changed_only=True)
                 if with_faults:
-                    records.append(line("CMA", trust.impossible_record(books.ledger, self._vpd, yesterday)))
-                name = self._feed_name(books.ledger, "CSC", day)
-                path = _queue_feed(books, folder, name, midnight(previous), records)
-                books.ledger.mark_sent(everything=False)
+                    records.append(format_record("CMA", trust.build_invalid_record(stores.ledger, self._vpd, yesterday)))
+                name = self._feed_name(stores.ledger, "CSC", day)
+                path = _queue_feed(stores, folder, name, format_midnight(previous), records)
+                stores.ledger.mark_sent(everything=False)
         self._deliver()
         return path
 
-    def answer(self, to_esr: Path, from_esr: Path, now: datetime) -> list[Path]:
+    def confirm_completions(self, to_esr: Path, from_esr: Path, now: datetime) -> list[Path]:
         """Confirm every new completion file (CMP) in ``to_esr``, in date and number order.
 
         Confirmations (CTC) and requests (CSR) in that folder are read and stored first: see ``inspect``. A confirmed
@@ -116,11 +116,11 @@ class SandboxEsr:
         confirmations (CMC) written to ``from_esr``.
         """
         local = now.astimezone(LONDON) if now.tzinfo else now
-        inbox = sorted(filter(_looks_like_completions, to_esr.glob("*")), key=_order)
-        with self._open() as books:
-            books.returns.take(to_esr, self._vpd, local.replace(tzinfo=None), _sent_up_to(books.ledger))
-            books.mail.see_inbox(one.name for one in inbox)
-            paths = [path for one in inbox if (path := self._answer_one(books, one, from_esr, local))]
+        inbox = sorted(filter(_looks_like_completions, to_esr.glob("*")), key=_sort_key)
+        with self._open() as stores:
+            stores.responses.read_folder(to_esr, self._vpd, local.replace(tzinfo=None), _sent_up_to(stores.ledger))
+            stores.file_log.sync_inbox(file.name for file in inbox)
+            paths = [path for file in inbox if (path := self._confirm_file(stores, file, from_esr, local))]
         self._deliver()
         return paths
 
@@ -129,102 +129,102 @@ class SandboxEsr:
 
         Idempotent. Raises ConfigurationError if there is no such competence.
         """
-        with self._open() as books:
-            held = books.ledger.latest("CDA", competence_id)
-            if held is None:
+        with self._open() as stores:
+            definition = stores.ledger.get_latest("CDA", competence_id)
+            if definition is None:
                 raise ConfigurationError(f"This ESR has no competence {competence_id}.")
-            ended = day_text(last_day)
-            if held.get("date_to") != ended:
-                books.ledger.put("CDA", held | {"date_to": ended})
+            ended = format_day(last_day)
+            if definition.get("date_to") != ended:
+                stores.ledger.put("CDA", definition | {"date_to": ended})
 
     def expect_completions_from(self, sequence: int) -> None:
         """Set the expected number of the next completion file, for a trust whose sequence has already started."""
-        with self._open() as books:
-            books.ledger.set(esr_inbox.EXPECTED, str(sequence))
+        with self._open() as stores:
+            stores.ledger.set_setting(esr_inbox.NEXT_SEQUENCE_KEY, str(sequence))
 
-    def truth(self) -> "Truth":
+    def inspect(self) -> "EsrInspector":
         """Return a read-only view of this ESR's state, for tests."""
-        return Truth(self._state)
+        return EsrInspector(self._state)
 
     @contextmanager
-    def _open(self) -> Iterator[_Books]:
+    def _open(self) -> Iterator[_Stores]:
         with database.transaction(self._state) as connection:
-            yield _Books(Ledger(connection), Mail(connection), Returns(connection))
+            yield _Stores(Ledger(connection), FileLog(connection), FeedResponses(connection))
 
     def _deliver(self) -> None:
-        with self._open() as books:
-            books.mail.deliver()
+        with self._open() as stores:
+            stores.file_log.deliver()
 
-    def _full(self, books: _Books, folder: Path, day: date) -> Path:
-        records = books.ledger.lines(_FULL, changed_only=False)
-        path = _queue_feed(books, folder, self._feed_name(books.ledger, "CSF", day), NEVER, records)
-        books.ledger.mark_sent(everything=True)
+    def _queue_full_file(self, stores: _Stores, folder: Path, day: date) -> Path:
+        records = stores.ledger.format_lines(_FEED_RECORD_TYPES, changed_only=False)
+        path = _queue_feed(stores, folder, self._feed_name(stores.ledger, "CSF", day), NEVER, records)
+        stores.ledger.mark_sent(everything=True)
         return path
 
-    def _live_up_to(self, ledger: Ledger, day: date) -> None:
+    def _simulate_up_to(self, ledger: Ledger, day: date) -> None:
         """Simulate the day before ``day`` if that has not happened. Does nothing for an imported trust."""
         last = _sent_up_to(ledger)
-        if last is not None and last < day and ledger.setting("populated") is not None:
-            self._live(ledger, day - timedelta(days=1))
+        if last is not None and last < day and ledger.get_setting("populated") is not None:
+            self._simulate_day(ledger, day - timedelta(days=1))
 
-    def _live(self, ledger: Ledger, today: date) -> None:
+    def _simulate_day(self, ledger: Ledger, today: date) -> None:
         ledger.release_held()
-        trust.TrustDay(ledger, self._vpd, self._seed, today).live()
+        trust.TrustDay(ledger, self._vpd, self._seed, today).simulate()
 
     def _feed_name(self, ledger: Ledger, kind: str, day: date) -> FileName:
-        return FileName(self._vpd, kind, day, ledger.number("feed file"))
+        return FileName(self._vpd, kind, day, ledger.next_number("feed file"))
 
-    def _answer_one(self, books: _Books, path: Path, folder: Path, now: datetime) -> Path | None:
+    def _confirm_file(self, stores: _Stores, path: Path, folder: Path, now: datetime) -> Path | None:
         content = path.read_bytes()
         digest = hashlib.sha256(content).hexdigest()
-        if books.mail.is_answered(path.name, digest):
+        if stores.file_log.is_confirmed(path.name, digest):
             return None
-        name = FileName(self._vpd, "CMC", now.date(), books.ledger.number("CMC file"))
-        records = self._judge(books, path.name, content, now, name)
-        books.mail.note_answered(path.name, digest)
+        name = FileName(self._vpd, "CMC", now.date(), stores.ledger.next_number("CMC file"))
+        records = self._process_file(stores, path.name, content, now, name)
+        stores.file_log.mark_confirmed(path.name, digest)
         run = now.replace(minute=0, second=0)
-        previous = books.ledger.setting(_LAST_CONFIRMATION) or moment_text(run - timedelta(days=1))
-        current = moment_text(run)
-        books.ledger.set(_LAST_CONFIRMATION, current)
-        confirmation = compose(name, created=moment_text(now), previous=previous, current=current, records=records)
-        return books.mail.queue_file(name, folder, confirmation)
+        previous = stores.ledger.get_setting(_LAST_CONFIRMATION) or format_timestamp(run - timedelta(days=1))
+        current = format_timestamp(run)
+        stores.ledger.set_setting(_LAST_CONFIRMATION, current)
+        confirmation = build_file(name, created=format_timestamp(now), previous=previous, current=current, records=records)
+        return stores.file_log.queue_file(name, folder, confirmation)
 
-    def _judge(self, books: _Books, name: str, content: bytes, now: datetime, confirmation: FileName) -> list[str]:
+    def _process_file(self, stores: _Stores, name: str, content: bytes, now: datetime, confirmation: FileName) -> list[str]:
         """Return the records of the confirmation of one completion file."""
         try:
-            esr_inbox.check_repeat(name, books.mail)
-            records = esr_inbox.open_file(name, content, self._vpd, books.ledger)
+            esr_inbox.check_repeat(name, stores.file_log)
+            records = esr_inbox.parse_completion_file(name, content, self._vpd, stores.ledger)
         except FileRefusedError as refusal:
-            return [esr_inbox.refused(name, refusal)]
-        lines = esr_inbox.judge_all(records, books.ledger, self._vpd, now)
-        for one in lines:
-            books.mail.note_answer(one.answer(str(confirmation)))
-        return [esr_inbox.summary(name, lines), *(one.record() for one in lines)]
+            return [esr_inbox.format_refusal(name, refusal)]
+        lines = esr_inbox.load_records(records, stores.ledger, self._vpd, now)
+        for entry in lines:
+            stores.file_log.save_result(entry.to_stored_result(str(confirmation)))
+        return [esr_inbox.format_summary(name, lines), *(entry.format_cfd() for entry in lines)]
 
 
-def _queue_feed(books: _Books, folder: Path, name: FileName, previous: str, records: list[str]) -> Path:
+def _queue_feed(stores: _Stores, folder: Path, name: FileName, previous: str, records: list[str]) -> Path:
     """Queue a feed file. The next window starts where this one ends."""
-    books.ledger.set(_SENT_UP_TO, name.day.isoformat())
-    books.returns.note_sent(str(name), records)
-    created = moment_text(datetime.combine(name.day, _CREATED))
-    content = compose(name, created=created, previous=previous, current=midnight(name.day), records=records)
-    return books.mail.queue_file(name, folder, content)
+    stores.ledger.set_setting(_SENT_UP_TO, name.day.isoformat())
+    stores.responses.record_sent(str(name), records)
+    created = format_timestamp(datetime.combine(name.day, _FEED_CREATION_TIME))
+    content = build_file(name, created=created, previous=previous, current=format_midnight(name.day), records=records)
+    return stores.file_log.queue_file(name, folder, content)
 
 
 def _sent_up_to(ledger: Ledger) -> date | None:
-    text = ledger.setting(_SENT_UP_TO)
+    text = ledger.get_setting(_SENT_UP_TO)
     return date.fromisoformat(text) if text else None
 
 
-def _check_window(books: _Books, day: date, least_days: int) -> date:
+def _check_window(stores: _Stores, day: date, min_days: int) -> date:
     """Return the end of the last window. A changes file needs a previous window, and days must go forward."""
-    last = _sent_up_to(books.ledger)
-    if last is None and least_days:
+    last = _sent_up_to(stores.ledger)
+    if last is None and min_days:
         raise ConfigurationError("A changes file follows a full file; write the full file first.")
-    if asked := books.returns.requested(day - timedelta(days=1)):
-        raise ConfigurationError(f"A full file as at {asked[0]} was asked for; write it first (write_requested).")
+    if requested := stores.responses.list_requested_days(day - timedelta(days=1)):
+        raise ConfigurationError(f"A full file as at {requested[0]} was asked for; write it first (write_requested).")
     previous = last or day
-    if (day - previous).days < least_days:
+    if (day - previous).days < min_days:
         raise ConfigurationError(f"The last file went up to {previous}; choose a day after it, not {day}.")
     return previous
 
@@ -234,6 +234,6 @@ def _looks_like_completions(path: Path) -> bool:
     return upper.endswith(".DAT") and "_CMP_" in upper and path.is_file()
 
 
-def _order(path: Path) -> tuple[date, int, str]:
+def _sort_key(path: Path) -> tuple[date, int, str]:
     parts = parse_name(path.name)
     return (parts.day, parts.sequence, path.name) if parts else (date.max, 0, path.name)

@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import Final
 
 from sandbox import database
-from sandbox.esr.format import LAYOUTS, FileName, lines_of, parse_name, split, values_of
+from sandbox.esr.format import LAYOUTS, FileName, split_lines, parse_name, split_record, parse_fields
 from sandbox.esr.ledger import SENT, Ledger
-from sandbox.esr.mail import Mail
-from sandbox.esr.returns import Returns
+from sandbox.esr.mail import FileLog
+from sandbox.esr.returns import FeedResponses
 from sandbox.esr.system import SandboxEsr
 from shared.clock import Clock, SystemClock
 
@@ -22,14 +22,14 @@ _FEEDS: Final = ("CSF", "CSC")
 _DELETES: Final = ("ASD", "CMD")
 
 
-def watch(
+def watch_folders(
     state: Path,
     vpd: str,
     folder: Path,
     *,
     seed: int = 1,
-    every: float = 2.0,
-    rounds: int = 0,
+    interval_seconds: float = 2.0,
+    max_polls: int = 0,
     clock: Clock | None = None,
 ) -> Iterator[str]:
     """Yield a line for each file imported or written; ``folder`` contains ``to-esr`` and ``from-esr``.
@@ -42,53 +42,53 @@ def watch(
     to_esr, from_esr = folder / "to-esr", folder / "from-esr"
     for inbox in (to_esr, from_esr):
         inbox.mkdir(parents=True, exist_ok=True)
-    done = 0
+    polls = 0
     while True:
-        yield from (f"took in {name}" for name in take_in(state, vpd, from_esr))
-        yield from (f"wrote {path.name}" for path in esr.answer(to_esr, from_esr, clock.now()))
+        yield from (f"took in {name}" for name in import_feed_files(state, vpd, from_esr))
+        yield from (f"wrote {path.name}" for path in esr.confirm_completions(to_esr, from_esr, clock.now()))
         yield from (f"wrote {path.name}" for path in esr.write_requested(from_esr, clock.now()))
-        done += 1
-        if done == rounds:
+        polls += 1
+        if polls == max_polls:
             return
-        time.sleep(every)
+        time.sleep(interval_seconds)
 
 
-def take_in(state: Path, vpd: str, from_esr: Path) -> list[str]:
+def import_feed_files(state: Path, vpd: str, from_esr: Path) -> list[str]:
     """Import new feed files in sequence order and return their names.
 
     A file without a trailer is still being written and is left for the next call. Records with the wrong number of
     fields are skipped, as are deletes of anything but assignments and competences, because this ESR keeps no history of
     the rest.
     """
-    found = filter(None, (parse_name(path.name) for path in from_esr.glob("*")))
-    feeds = sorted((one for one in found if one.vpd == vpd and one.kind in _FEEDS), key=lambda one: one.sequence)
+    names = filter(None, (parse_name(path.name) for path in from_esr.glob("*")))
+    feeds = sorted((name for name in names if name.vpd == vpd and name.kind in _FEEDS), key=lambda name: name.sequence)
     with database.transaction(state) as connection:
         ledger = Ledger(connection)
-        if ledger.setting("populated") is not None:
+        if ledger.get_setting("populated") is not None:
             return []
-        mail, returns = Mail(connection), Returns(connection)
-        foreign = (name for name in feeds if not mail.is_ours(str(name)))
-        return [str(name) for name in foreign if _load(ledger, returns, from_esr, name)]
+        mail, returns = FileLog(connection), FeedResponses(connection)
+        foreign = (name for name in feeds if not mail.is_outgoing(str(name)))
+        return [str(name) for name in foreign if _import_file(ledger, returns, from_esr, name)]
 
 
-def _load(ledger: Ledger, returns: Returns, folder: Path, name: FileName) -> bool:
-    noted = f"taken in {name}"
-    if ledger.setting(noted) is not None:
+def _import_file(ledger: Ledger, returns: FeedResponses, folder: Path, name: FileName) -> bool:
+    imported_key = f"taken in {name}"
+    if ledger.get_setting(imported_key) is not None:
         return False
-    lines = lines_of((folder / str(name)).read_bytes())
+    lines = split_lines((folder / str(name)).read_bytes())
     if not lines or not lines[-1].startswith("TRL~"):
         return False
-    for fields in map(split, lines[1:-1]):
+    for fields in map(split_record, lines[1:-1]):
         if fields[0] in _DELETES:
             ledger.remove(f"{fields[0][:-1]}A", fields[1])
         elif len(fields) == len(LAYOUTS.get(fields[0], ())) + 1:
-            ledger.put(fields[0], values_of(fields), pending=SENT)
+            ledger.put(fields[0], parse_fields(fields), pending=SENT)
     # New records must not take a number that is in use, and the next feed file follows the last one.
-    elements = [int(key) for key in ledger.keys("CMA", sent=True) if key.isdigit()]
-    ledger.set("counter:element", str(max(elements, default=12_000_000)))
-    ledger.set("counter:feed file", str(name.sequence))
-    ledger.set("feed window end", name.day.isoformat())
+    elements = [int(key) for key in ledger.list_keys("CMA", sent=True) if key.isdigit()]
+    ledger.set_setting("counter:element", str(max(elements, default=12_000_000)))
+    ledger.set_setting("counter:feed file", str(name.sequence))
+    ledger.set_setting("feed window end", name.day.isoformat())
     ledger.mark_sent(everything=True)
-    returns.note_sent(str(name), lines[1:-1])
-    ledger.set(noted, name.day.isoformat())
+    returns.record_sent(str(name), lines[1:-1])
+    ledger.set_setting(imported_key, name.day.isoformat())
     return True

@@ -12,22 +12,22 @@ from pydantic import BaseModel, ConfigDict
 
 from sandbox.lms.operations import Operation
 from sandbox.lms.site import MAX_OPERATIONS, SandboxLms
-from sandbox.lms.values import Answer
+from sandbox.lms.values import SandboxResult
 
-Next = Callable[[Request], Awaitable[Response]]
+CallNext = Callable[[Request], Awaitable[Response]]
 
 
-class Batch(BaseModel):
+class OperationBatch(BaseModel):
     """Operations to apply in order."""
 
     model_config = ConfigDict(extra="forbid")
     operations: list[Operation]
 
 
-class Answers(BaseModel):
+class BatchResults(BaseModel):
     """One result for each operation, in the same order."""
 
-    answers: list[Answer]
+    answers: list[SandboxResult]
 
 
 def create_app(lms: SandboxLms, *, token: str) -> FastAPI:
@@ -39,45 +39,45 @@ def create_app(lms: SandboxLms, *, token: str) -> FastAPI:
     app = FastAPI(title="Sandbox LMS", docs_url=None, redoc_url=None)
 
     @app.middleware("http")
-    async def guard(request: Request, serve: Next) -> Response:
-        refused = _refusal(lms, request, token)
-        return _error(refused) if refused else await serve(request)
+    async def guard(request: Request, call_next: CallNext) -> Response:
+        error_status = _check_request(lms, request, token)
+        return _error_response(error_status) if error_status else await call_next(request)
 
     @app.exception_handler(RequestValidationError)
-    async def wrong_shape(_: Request, error: RequestValidationError) -> Response:
-        where = [{"where": list(one["loc"]), "what": one["type"]} for one in error.errors()]
-        return JSONResponse({"error": "unprocessable", "faults": where}, HTTPStatus.UNPROCESSABLE_ENTITY)
+    async def handle_invalid_body(_: Request, error: RequestValidationError) -> Response:
+        errors = [{"where": list(detail["loc"]), "what": detail["type"]} for detail in error.errors()]
+        return JSONResponse({"error": "unprocessable", "faults": errors}, HTTPStatus.UNPROCESSABLE_ENTITY)
 
     @app.get("/health")
     def health() -> dict[str, str]:
         return {"status": "ok"}
 
     @app.post("/api/operations")
-    def operations(batch: Batch) -> Answers:
+    def operations(batch: OperationBatch) -> BatchResults:
         if len(batch.operations) > MAX_OPERATIONS:
             raise HTTPException(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, f"At most {MAX_OPERATIONS} operations a request")
-        return Answers(answers=lms.apply(batch.operations))
+        return BatchResults(answers=lms.apply(batch.operations))
 
-    _add_reads(app, lms)
+    _add_read_routes(app, lms)
     return app
 
 
-def _add_reads(app: FastAPI, lms: SandboxLms) -> None:
+def _add_read_routes(app: FastAPI, lms: SandboxLms) -> None:
     @app.get("/api/accounts")
     def accounts(
         username: str = "", email: str = "", firstname: str = "", lastname: str = ""
     ) -> dict[str, list[dict[str, Any]]]:
         if username or email or firstname or lastname:
-            found = lms.find(username=username, email=email, firstname=firstname, lastname=lastname)
-            return {"accounts": found}
+            matches = lms.find(username=username, email=email, firstname=firstname, lastname=lastname)
+            return {"accounts": matches}
         return {"accounts": lms.accounts()}
 
     @app.get("/api/accounts/{idnumber}")
     def account(idnumber: str) -> dict[str, Any]:
-        found = lms.account(idnumber)
-        if found is None:
+        stored = lms.account(idnumber)
+        if stored is None:
             raise HTTPException(HTTPStatus.NOT_FOUND, "There is no account with this idnumber")
-        return found
+        return stored
 
     @app.get("/api/certifications")
     def certifications(idnumber: Annotated[str | None, Query()] = None) -> dict[str, list[dict[str, Any]]]:
@@ -88,16 +88,16 @@ def _add_reads(app: FastAPI, lms: SandboxLms) -> None:
         return {"evidence": lms.evidence(idnumber)}
 
 
-def _refusal(lms: SandboxLms, request: Request, token: str) -> HTTPStatus | None:
-    if lms.is_out:
+def _check_request(lms: SandboxLms, request: Request, token: str) -> HTTPStatus | None:
+    if lms.is_unavailable:
         return HTTPStatus.SERVICE_UNAVAILABLE
     if request.url.path == "/health":
         return None
-    scheme, _, given = request.headers.get("authorization", "").partition(" ")
-    if scheme.lower() != "bearer" or not secrets.compare_digest(given.encode(), token.encode()):
+    scheme, _, supplied = request.headers.get("authorization", "").partition(" ")
+    if scheme.lower() != "bearer" or not secrets.compare_digest(supplied.encode(), token.encode()):
         return HTTPStatus.UNAUTHORIZED
-    return None if lms.admit() else HTTPStatus.TOO_MANY_REQUESTS
+    return None if lms.admit_request() else HTTPStatus.TOO_MANY_REQUESTS
 
 
-def _error(status: HTTPStatus) -> Response:
+def _error_response(status: HTTPStatus) -> Response:
     return JSONResponse({"error": status.phrase}, status)

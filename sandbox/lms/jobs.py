@@ -7,7 +7,7 @@ and a parent before its child organisation. Nobody can be their own manager. Job
 import sqlite3
 from typing import Final, Literal
 
-from sandbox.lms.values import Answer, BaseOperation, RejectedError, Text, applied, require_account, require_values
+from sandbox.lms.values import SandboxResult, BaseOperation, RejectedError, Text, applied, require_account, require_values
 
 SCHEMA: Final = """
 create table if not exists job (idnumber text primary key, account text not null, full_name text not null,
@@ -48,71 +48,71 @@ class PutHierarchy(BaseOperation):
     parent: Text = ""
 
 
-def decide(db: sqlite3.Connection, operation: PutJob | RemoveJob | PutHierarchy) -> Answer:
+def apply_job_operation(db: sqlite3.Connection, operation: PutJob | RemoveJob | PutHierarchy) -> SandboxResult:
     """Apply one operation. Raises RejectedError."""
     match operation:
         case PutJob():
             return _put_job(db, operation)
         case RemoveJob():
             require_values(operation, "job")
-            gone = db.execute("delete from job where idnumber = ? and account = ?", (operation.job, operation.idnumber))
-            return applied("removed" if gone.rowcount else "unchanged")
+            deleted = db.execute("delete from job where idnumber = ? and account = ?", (operation.job, operation.idnumber))
+            return applied("removed" if deleted.rowcount else "unchanged")
         case PutHierarchy():
             return _put_hierarchy(db, operation)
 
 
-def _put_job(db: sqlite3.Connection, given: PutJob) -> Answer:
-    require_account(db, given)
-    require_values(given, "job", "full_name")
-    _require_item(db, "organisation", given.organisation)
-    _require_item(db, "position", given.position)
-    _require_manager(db, given)
-    if given.start and given.end and given.start > given.end:
+def _put_job(db: sqlite3.Connection, operation: PutJob) -> SandboxResult:
+    require_account(db, operation)
+    require_values(operation, "job", "full_name")
+    _require_item(db, "organisation", operation.organisation)
+    _require_item(db, "position", operation.position)
+    _require_manager(db, operation)
+    if operation.start and operation.end and operation.start > operation.end:
         raise RejectedError("start-after-end", "A job cannot end before it starts")
-    before = db.execute("select * from job where idnumber = ?", (given.job,)).fetchone()
-    if before is not None and before["account"] != given.idnumber:
+    existing = db.execute("select * from job where idnumber = ?", (operation.job,)).fetchone()
+    if existing is not None and existing["account"] != operation.idnumber:
         raise RejectedError("job-of-another", "Another account has a job with this idnumber")
     row = (
-        given.job,
-        given.idnumber,
-        given.full_name,
-        given.start,
-        given.end,
-        given.organisation,
-        given.position,
-        given.manager,
-        given.manager_job,
+        operation.job,
+        operation.idnumber,
+        operation.full_name,
+        operation.start,
+        operation.end,
+        operation.organisation,
+        operation.position,
+        operation.manager,
+        operation.manager_job,
     )
-    if before is not None and tuple(before) == row:
+    if existing is not None and tuple(existing) == row:
         return applied("unchanged")
     db.execute("insert or replace into job values (?, ?, ?, ?, ?, ?, ?, ?, ?)", row)
-    return applied("created" if before is None else "updated")
+    return applied("created" if existing is None else "updated")
 
 
-def _require_manager(db: sqlite3.Connection, given: PutJob) -> None:
-    if not given.manager and not given.manager_job:
+def _require_manager(db: sqlite3.Connection, operation: PutJob) -> None:
+    if not operation.manager and not operation.manager_job:
         return
-    if given.manager == given.idnumber:
+    if operation.manager == operation.idnumber:
         raise RejectedError("own-manager", "Nobody can be their own manager")
-    known = "select 1 from job where idnumber = ? and account = ?"
-    if not db.execute(known, (given.manager_job, given.manager)).fetchone():
+    query = "select 1 from job where idnumber = ? and account = ?"
+    if not db.execute(query, (operation.manager_job, operation.manager)).fetchone():
         raise RejectedError("unknown-manager", "The manager has no such job")
 
 
 def _require_item(db: sqlite3.Connection, kind: str, idnumber: str) -> None:
-    known = "select 1 from hierarchy where kind = ? and idnumber = ?"
-    if idnumber and not db.execute(known, (kind, idnumber)).fetchone():
+    query = "select 1 from hierarchy where kind = ? and idnumber = ?"
+    if idnumber and not db.execute(query, (kind, idnumber)).fetchone():
         raise RejectedError(f"unknown-{kind}", f"There is no {kind} with this idnumber")
 
 
-def _put_hierarchy(db: sqlite3.Connection, given: PutHierarchy) -> Answer:
-    require_values(given, "idnumber", "full_name")
-    _require_item(db, given.kind, given.parent)
-    row = (given.kind, given.idnumber, given.full_name, given.parent)
-    before = db.execute(
-        "select * from hierarchy where kind = ? and idnumber = ?", (given.kind, given.idnumber)
+def _put_hierarchy(db: sqlite3.Connection, operation: PutHierarchy) -> SandboxResult:
+    require_values(operation, "idnumber", "full_name")
+    _require_item(db, operation.kind, operation.parent)
+    row = (operation.kind, operation.idnumber, operation.full_name, operation.parent)
+    existing = db.execute(
+        "select * from hierarchy where kind = ? and idnumber = ?", (operation.kind, operation.idnumber)
     ).fetchone()
-    if before is not None and tuple(before) == row:
+    if existing is not None and tuple(existing) == row:
         return applied("unchanged")
     db.execute("insert or replace into hierarchy values (?, ?, ?, ?)", row)
-    return applied("created" if before is None else "updated")
+    return applied("created" if existing is None else "updated")

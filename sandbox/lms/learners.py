@@ -10,9 +10,9 @@ from random import Random
 from typing import Final
 from zoneinfo import ZoneInfo
 
-from sandbox.database import counter
+from sandbox.database import next_number
 from sandbox.esr.format import add_months, write_atomically
-from sandbox.invented import dice_for
+from sandbox.invented import seeded_random
 from sandbox.lms.operations import certify
 
 LONDON: Final = ZoneInfo("Europe/London")
@@ -34,7 +34,7 @@ _METHOD: Final = "e-Learning"
 
 
 @dataclass(frozen=True, slots=True)
-class Export:
+class ExportFile:
     """One export file: its number, its name and its bytes."""
 
     sequence: int
@@ -42,21 +42,21 @@ class Export:
     content: bytes
 
 
-def live(db: sqlite3.Connection, seed: str, day: date, share: float) -> int:
+def simulate_day(db: sqlite3.Connection, seed: str, day: date, share: float) -> int:
     """Simulate a day's completions, once, and return how many that day has."""
-    lived = db.execute("select completions from lived where day = ?", (day.isoformat(),)).fetchone()
-    if lived is not None:
-        return int(lived["completions"])
-    dice = dice_for(seed, "learners", day)
+    simulated = db.execute("select completions from lived where day = ?", (day.isoformat(),)).fetchone()
+    if simulated is not None:
+        return int(simulated["completions"])
+    rng = seeded_random(seed, "learners", day)
     rows = db.execute("select idnumber from account where suspended = 0 order by idnumber")
     active = [row["idnumber"] for row in rows]
-    chosen = dice.sample(active, min(len(active), max(1, round(len(active) * share))))
-    made = sum(_learn(db, dice, idnumber, day) for idnumber in chosen)
-    db.execute("insert into lived values (?, ?)", (day.isoformat(), made))
-    return made
+    chosen = rng.sample(active, min(len(active), max(1, round(len(active) * share))))
+    count = sum(_complete_certification(db, rng, idnumber, day) for idnumber in chosen)
+    db.execute("insert into lived values (?, ?)", (day.isoformat(), count))
+    return count
 
 
-def _learn(db: sqlite3.Connection, dice: Random, idnumber: str, day: date) -> bool:
+def _complete_certification(db: sqlite3.Connection, rng: Random, idnumber: str, day: date) -> bool:
     """Complete one certification that is expired, near expiry or missing. Return False if there is none."""
     due = db.execute(
         "select c.idnumber, c.active_months from certification c "
@@ -66,18 +66,18 @@ def _learn(db: sqlite3.Connection, dice: Random, idnumber: str, day: date) -> bo
     ).fetchall()
     if not due:
         return False
-    certification, months = dice.choice(due)
-    moment = datetime.combine(day, _OPENS, LONDON) + timedelta(seconds=dice.randrange(_OFFICE_SECONDS))
+    certification, months = rng.choice(due)
+    completed_at = datetime.combine(day, _OPENS, LONDON) + timedelta(seconds=rng.randrange(_OFFICE_SECONDS))
     expires = add_months(day, months).isoformat() if months else None
     certify(db, idnumber, certification, day.isoformat(), expires)
     db.execute(
         "insert into completion (number, idnumber, certification, completed_at, expires_on) values (?, ?, ?, ?, ?)",
-        (counter(db, "completion"), idnumber, certification, moment.isoformat(timespec="seconds"), expires),
+        (next_number(db, "completion"), idnumber, certification, completed_at.isoformat(timespec="seconds"), expires),
     )
     return True
 
 
-def next_export(db: sqlite3.Connection, vpd: str, now: datetime) -> Export | None:
+def next_export(db: sqlite3.Connection, vpd: str, now: datetime) -> ExportFile | None:
     """Return the export that a crash left unfinished, or a new one; None if there is nothing to export."""
     row = db.execute("select sequence, name from export where done = 0").fetchone()
     if row is None:
@@ -85,38 +85,38 @@ def next_export(db: sqlite3.Connection, vpd: str, now: datetime) -> Export | Non
             return None
         row = _begin_export(db, vpd, now)
     rows = db.execute("select * from completion where export = ? order by number", (row["sequence"],))
-    return Export(row["sequence"], row["name"], _csv(rows.fetchall()))
+    return ExportFile(row["sequence"], row["name"], _format_csv(rows.fetchall()))
 
 
 def _begin_export(db: sqlite3.Connection, vpd: str, now: datetime) -> sqlite3.Row:
-    sequence = counter(db, "export")
+    sequence = next_number(db, "export")
     local = now.astimezone(LONDON) if now.tzinfo else now
     name = f"completions_{vpd}_{local:%Y%m%d}_{sequence:08d}.csv"
     db.execute("update completion set export = ? where export is null", (sequence,))
-    begun: sqlite3.Row = db.execute(
+    export: sqlite3.Row = db.execute(
         "insert into export values (?, ?, 0) returning sequence, name", (sequence, name)
     ).fetchone()
-    return begun
+    return export
 
 
-def write_export(export: Export, folder: Path) -> Path:
+def write_export(export: ExportFile, folder: Path) -> Path:
     """Write an export file atomically."""
     path = folder / export.name
     write_atomically(path, export.content)
     return path
 
 
-def finish_export(db: sqlite3.Connection, export: Export) -> None:
+def finish_export(db: sqlite3.Connection, export: ExportFile) -> None:
     """Mark an export file as written."""
     db.execute("update export set done = 1 where sequence = ?", (export.sequence,))
 
 
-def _csv(completions: list[sqlite3.Row]) -> bytes:
+def _format_csv(completions: list[sqlite3.Row]) -> bytes:
     text = io.StringIO(newline="")
     rows = csv.writer(text)
     rows.writerow(HEADER)
-    for one in completions:
-        reference, course = f"C{one['number']:010d}", f"{one['certification']}-EL"
-        when, until = one["completed_at"], one["expires_on"] or ""
-        rows.writerow((reference, one["idnumber"], one["certification"], when, until, course, _METHOD))
+    for completion in completions:
+        reference, course = f"C{completion['number']:010d}", f"{completion['certification']}-EL"
+        when, until = completion["completed_at"], completion["expires_on"] or ""
+        rows.writerow((reference, completion["idnumber"], completion["certification"], when, until, course, _METHOD))
     return text.getvalue().encode()

@@ -15,8 +15,8 @@ from pydantic import Field
 from sandbox.lms import jobs
 from sandbox.lms.jobs import PutHierarchy, PutJob, RemoveJob
 from sandbox.lms.values import (
-    LENGTHS,
-    Answer,
+    MAX_LENGTHS,
+    SandboxResult,
     BaseOperation,
     RejectedError,
     Text,
@@ -46,7 +46,7 @@ create table if not exists export (sequence integer primary key, name text not n
 create table if not exists lived (day text primary key, completions integer not null);
 """
 
-_ACCOUNT_COLUMNS: Final = ", ".join((*LENGTHS, "account_type", "fields"))
+_ACCOUNT_COLUMNS: Final = ", ".join((*MAX_LENGTHS, "account_type", "fields"))
 _USERNAME: Final = re.compile(r"[a-z0-9_.@-]+")
 
 
@@ -145,41 +145,41 @@ Operation = Annotated[
 ]
 
 
-def apply(db: sqlite3.Connection, operation: Operation) -> Answer:
+def apply_operation(db: sqlite3.Connection, operation: Operation) -> SandboxResult:
     """Apply one operation within the caller's transaction; a rejected one changes nothing."""
     try:
-        return _decide(db, operation)
+        return _dispatch(db, operation)
     except RejectedError as rejected:
-        return rejected.answer
+        return rejected.result
 
 
-def _decide(db: sqlite3.Connection, operation: Operation) -> Answer:
+def _dispatch(db: sqlite3.Connection, operation: Operation) -> SandboxResult:
     match operation:
         case EnsureAccount() | UpdateAccount() | Suspend() | Reactivate() | Adopt():
-            return _decide_account(db, operation)
+            return _apply_account(db, operation)
         case PutJob() | RemoveJob() | PutHierarchy():
-            return jobs.decide(db, operation)
+            return jobs.apply_job_operation(db, operation)
         case _:
-            return _decide_learning(db, operation)
+            return _apply_learning(db, operation)
 
 
-def _decide_learning(
+def _apply_learning(
     db: sqlite3.Connection, operation: RecordCompletion | AddEvidence | WithdrawCompletion | WithdrawEvidence
-) -> Answer:
+) -> SandboxResult:
     match operation:
         case RecordCompletion():
-            return _record(db, operation)
+            return _record_completion(db, operation)
         case AddEvidence():
-            return _keep_evidence(db, operation)
+            return _add_evidence(db, operation)
         case WithdrawCompletion():
-            return _withdraw(db, operation)
+            return _withdraw_completion(db, operation)
         case WithdrawEvidence():
-            return _drop_evidence(db, operation)
+            return _withdraw_evidence(db, operation)
 
 
-def _decide_account(
+def _apply_account(
     db: sqlite3.Connection, operation: EnsureAccount | UpdateAccount | Suspend | Reactivate | Adopt
-) -> Answer:
+) -> SandboxResult:
     match operation:
         case EnsureAccount():
             return _put_account(db, operation)
@@ -192,36 +192,36 @@ def _decide_account(
             return _adopt(db, operation)
 
 
-def _put_account(db: sqlite3.Connection, wanted: _Account) -> Answer:
+def _put_account(db: sqlite3.Connection, operation: _Account) -> SandboxResult:
     """Create or update an account. Omitted profile fields and the suspension state are unchanged."""
-    require_values(wanted, *LENGTHS)
-    if not _USERNAME.fullmatch(wanted.username):
+    require_values(operation, *MAX_LENGTHS)
+    if not _USERNAME.fullmatch(operation.username):
         raise RejectedError("username-invalid", "username must be lower case, without spaces or other signs")
-    _require_free(db, wanted)
-    before = db.execute("select * from account where idnumber = ?", (wanted.idnumber,)).fetchone()
-    fields = {**(json.loads(before["fields"]) if before else {}), **wanted.fields}
-    columns = (*(getattr(wanted, name) for name in LENGTHS), wanted.account_type, json.dumps(fields, sort_keys=True))
-    if before is None:
+    _require_unique(db, operation)
+    existing = db.execute("select * from account where idnumber = ?", (operation.idnumber,)).fetchone()
+    fields = {**(json.loads(existing["fields"]) if existing else {}), **operation.fields}
+    columns = (*(getattr(operation, name) for name in MAX_LENGTHS), operation.account_type, json.dumps(fields, sort_keys=True))
+    if existing is None:
         number = "(select coalesce(max(id), 0) + 1 from account)"
         db.execute(f"insert into account ({_ACCOUNT_COLUMNS}, id) values (?, ?, ?, ?, ?, ?, ?, {number})", columns)  # noqa: S608
         return applied("created")
-    if columns == tuple(before[name] for name in _ACCOUNT_COLUMNS.split(", ")):
+    if columns == tuple(existing[name] for name in _ACCOUNT_COLUMNS.split(", ")):
         return applied("unchanged")
     assignments = ", ".join(f"{name} = ?" for name in _ACCOUNT_COLUMNS.split(", "))
-    db.execute(f"update account set {assignments} where idnumber = ?", (*columns, wanted.idnumber))  # noqa: S608
+    db.execute(f"update account set {assignments} where idnumber = ?", (*columns, operation.idnumber))  # noqa: S608
     return applied("updated")
 
 
-def _require_free(db: sqlite3.Connection, wanted: _Account) -> None:
+def _require_unique(db: sqlite3.Connection, operation: _Account) -> None:
     """Refuse a username or an e-mail address, in any letter case, that another account has."""
     others = "select 1 from account where idnumber <> ? and "
-    if db.execute(f"{others} username = ?", (wanted.idnumber, wanted.username)).fetchone():
+    if db.execute(f"{others} username = ?", (operation.idnumber, operation.username)).fetchone():
         raise RejectedError("username-taken", "Another account has this username")
-    if db.execute(f"{others} lower(email) = lower(?)", (wanted.idnumber, wanted.email)).fetchone():
+    if db.execute(f"{others} lower(email) = lower(?)", (operation.idnumber, operation.email)).fetchone():
         raise RejectedError("email-taken", "Another account has this e-mail address")
 
 
-def _set_suspended(db: sqlite3.Connection, operation: BaseOperation, *, suspended: bool) -> Answer:
+def _set_suspended(db: sqlite3.Connection, operation: BaseOperation, *, suspended: bool) -> SandboxResult:
     account = require_account(db, operation)
     if bool(account["suspended"]) == suspended:
         return applied("unchanged")
@@ -229,40 +229,40 @@ def _set_suspended(db: sqlite3.Connection, operation: BaseOperation, *, suspende
     return applied("suspended" if suspended else "reactivated")
 
 
-def _adopt(db: sqlite3.Connection, given: Adopt) -> Answer:
-    require_values(given, "idnumber")
-    found = db.execute("select idnumber from account where id = ?", (given.account,)).fetchone()
-    if found is None:
+def _adopt(db: sqlite3.Connection, operation: Adopt) -> SandboxResult:
+    require_values(operation, "idnumber")
+    row = db.execute("select idnumber from account where id = ?", (operation.account,)).fetchone()
+    if row is None:
         raise RejectedError("unknown-account", "There is no account with this id")
-    before = found["idnumber"]
-    if given.idnumber == before:
+    old_idnumber = row["idnumber"]
+    if operation.idnumber == old_idnumber:
         return applied("unchanged")
-    if db.execute("select 1 from account where idnumber = ?", (given.idnumber,)).fetchone():
+    if db.execute("select 1 from account where idnumber = ?", (operation.idnumber,)).fetchone():
         raise RejectedError("idnumber-taken", "Another account has this idnumber")
     for table in ("account", "held", "history", "evidence", "completion"):
-        db.execute(f"update {table} set idnumber = ? where idnumber = ?", (given.idnumber, before))  # noqa: S608
-    db.execute("update job set account = ? where account = ?", (given.idnumber, before))
-    db.execute("update job set manager = ? where manager = ?", (given.idnumber, before))
+        db.execute(f"update {table} set idnumber = ? where idnumber = ?", (operation.idnumber, old_idnumber))  # noqa: S608
+    db.execute("update job set account = ? where account = ?", (operation.idnumber, old_idnumber))
+    db.execute("update job set manager = ? where manager = ?", (operation.idnumber, old_idnumber))
     return applied("adopted")
 
 
-def _record(db: sqlite3.Connection, given: RecordCompletion) -> Answer:
-    require_account(db, given)
-    require_values(given, "certification", "completed_on")
-    if not db.execute("select 1 from certification where idnumber = ?", (given.certification,)).fetchone():
+def _record_completion(db: sqlite3.Connection, operation: RecordCompletion) -> SandboxResult:
+    require_account(db, operation)
+    require_values(operation, "certification", "completed_on")
+    if not db.execute("select 1 from certification where idnumber = ?", (operation.certification,)).fetchone():
         raise RejectedError("unknown-certification", "There is no certification with this idnumber")
-    completed = require_day("completed_on", given.completed_on)
-    expires = require_day("expires_on", given.expires_on) if given.expires_on is not None else None
+    completed = require_day("completed_on", operation.completed_on)
+    expires = require_day("expires_on", operation.expires_on) if operation.expires_on is not None else None
     current = db.execute(
-        "select completed_on from held where idnumber = ? and certification = ?", (given.idnumber, given.certification)
+        "select completed_on from held where idnumber = ? and certification = ?", (operation.idnumber, operation.certification)
     ).fetchone()
     if current is None or completed > current["completed_on"]:
-        certify(db, given.idnumber, given.certification, completed, expires)
+        certify(db, operation.idnumber, operation.certification, completed, expires)
         return applied("certified")
     if completed == current["completed_on"]:
         return applied("unchanged")
     db.execute(
-        "insert or replace into history values (?, ?, ?, ?)", (given.idnumber, given.certification, completed, expires)
+        "insert or replace into history values (?, ?, ?, ?)", (operation.idnumber, operation.certification, completed, expires)
     )
     return applied("history")
 
@@ -280,43 +280,43 @@ def certify(
     db.execute("insert or replace into held values (?, ?, ?, ?)", (*key, completed_on, expires_on))
 
 
-def _keep_evidence(db: sqlite3.Connection, given: AddEvidence) -> Answer:
-    require_account(db, given)
-    require_values(given, "reference", "completed_on")
-    if not given.name.strip():
+def _add_evidence(db: sqlite3.Connection, operation: AddEvidence) -> SandboxResult:
+    require_account(db, operation)
+    require_values(operation, "reference", "completed_on")
+    if not operation.name.strip():
         raise RejectedError("value-missing", "name must not be blank")
-    completed = require_day("completed_on", given.completed_on)
-    expires = require_day("expires_on", given.expires_on) if given.expires_on is not None else None
-    row = (given.idnumber, given.reference, given.name, completed, expires)
-    before = db.execute(
-        "select * from evidence where idnumber = ? and reference = ?", (given.idnumber, given.reference)
+    completed = require_day("completed_on", operation.completed_on)
+    expires = require_day("expires_on", operation.expires_on) if operation.expires_on is not None else None
+    row = (operation.idnumber, operation.reference, operation.name, completed, expires)
+    existing = db.execute(
+        "select * from evidence where idnumber = ? and reference = ?", (operation.idnumber, operation.reference)
     ).fetchone()
-    if before is not None and tuple(before) == row:
+    if existing is not None and tuple(existing) == row:
         return applied("unchanged")
     db.execute("insert or replace into evidence values (?, ?, ?, ?, ?)", row)
-    return applied("recorded" if before is None else "updated")
+    return applied("recorded" if existing is None else "updated")
 
 
-def _withdraw(db: sqlite3.Connection, given: WithdrawCompletion) -> Answer:
-    require_account(db, given)
-    key = (given.idnumber, given.certification)
-    mine = "where idnumber = ? and certification = ?"
-    gone = sum(
-        db.execute(f"delete from {table} {mine} and completed_on = ?", (*key, given.completed_on)).rowcount  # noqa: S608
+def _withdraw_completion(db: sqlite3.Connection, operation: WithdrawCompletion) -> SandboxResult:
+    require_account(db, operation)
+    key = (operation.idnumber, operation.certification)
+    condition = "where idnumber = ? and certification = ?"
+    deleted = sum(
+        db.execute(f"delete from {table} {condition} and completed_on = ?", (*key, operation.completed_on)).rowcount  # noqa: S608
         for table in ("held", "history")
     )
-    if not db.execute(f"select 1 from held {mine}", key).fetchone():  # noqa: S608
-        db.execute(f"insert into held select * from history {mine} order by completed_on desc limit 1", key)  # noqa: S608
+    if not db.execute(f"select 1 from held {condition}", key).fetchone():  # noqa: S608
+        db.execute(f"insert into held select * from history {condition} order by completed_on desc limit 1", key)  # noqa: S608
         db.execute(
-            f"delete from history {mine} and completed_on = (select completed_on from held {mine})",  # noqa: S608
+            f"delete from history {condition} and completed_on = (select completed_on from held {condition})",  # noqa: S608
             (*key, *key),
         )
-    return applied("withdrawn" if gone else "unchanged")
+    return applied("withdrawn" if deleted else "unchanged")
 
 
-def _drop_evidence(db: sqlite3.Connection, given: WithdrawEvidence) -> Answer:
-    require_account(db, given)
-    found = db.execute(
-        "delete from evidence where idnumber = ? and reference = ?", (given.idnumber, given.reference)
+def _withdraw_evidence(db: sqlite3.Connection, operation: WithdrawEvidence) -> SandboxResult:
+    require_account(db, operation)
+    deleted = db.execute(
+        "delete from evidence where idnumber = ? and reference = ?", (operation.idnumber, operation.reference)
     ).rowcount
-    return applied("withdrawn" if found else "unchanged")
+    return applied("withdrawn" if deleted else "unchanged")

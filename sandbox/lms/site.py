@@ -19,7 +19,7 @@ from sandbox.catalogue import CATALOGUE, COMPETENCES
 from sandbox.lms import learners
 from sandbox.lms import operations as lms_operations
 from sandbox.lms.operations import Operation
-from sandbox.lms.values import Answer
+from sandbox.lms.values import SandboxResult
 from shared.json_types import Json
 
 __all__ = ["CATALOGUE", "MAX_OPERATIONS", "SandboxLms"]
@@ -28,7 +28,7 @@ __all__ = ["CATALOGUE", "MAX_OPERATIONS", "SandboxLms"]
 MAX_OPERATIONS: Final = 200
 
 
-_SOUGHT: Final = ("username", "email", "firstname", "lastname")
+_SEARCH_FIELDS: Final = ("username", "email", "firstname", "lastname")
 
 
 class SandboxLms:
@@ -43,12 +43,12 @@ class SandboxLms:
         self._vpd = vpd
         self._seed = seed
         self._clock = clock
-        self._out = False
+        self._unavailable = False
         self._limit: int | None = None
         self._admitted: deque[float] = deque()
         self._lock = threading.Lock()
-        database.create(state, lms_operations.SCHEMA, {"vpd": vpd, "seed": str(seed)})
-        offered = [(one.certification, one.title, one.months) for one in COMPETENCES if one.certification]
+        database.create_database(state, lms_operations.SCHEMA, {"vpd": vpd, "seed": str(seed)})
+        offered = [(competence.certification, competence.title, competence.months) for competence in COMPETENCES if competence.certification]
         with database.transaction(state) as db:
             db.executemany("insert or ignore into certification values (?, ?, ?)", offered)
 
@@ -57,28 +57,28 @@ class SandboxLms:
         with database.transaction(self._state) as db:
             db.execute("insert or ignore into certification values (?, ?, ?)", (idnumber, name, active_months))
 
-    def apply(self, operations: Sequence[Operation]) -> list[Answer]:
+    def apply(self, operations: Sequence[Operation]) -> list[SandboxResult]:
         """Apply a batch in order. A rejected operation does not stop the rest."""
         with database.transaction(self._state) as db:
-            return [lms_operations.apply(db, one) for one in operations]
+            return [lms_operations.apply_operation(db, operation) for operation in operations]
 
     def account(self, idnumber: str) -> Json | None:
         """Return an account, None when there is none with this idnumber."""
-        found = self._rows("select * from account where idnumber = ?", idnumber)
-        return _account(found[0]) if found else None
+        rows = self._rows("select * from account where idnumber = ?", idnumber)
+        return _account_to_json(rows[0]) if rows else None
 
     def accounts(self) -> list[Json]:
         """Return all accounts in idnumber order."""
-        return [_account(row) for row in self._rows("select * from account order by idnumber")]
+        return [_account_to_json(row) for row in self._rows("select * from account order by idnumber")]
 
-    def find(self, **known: str) -> list[Json]:
+    def find(self, **criteria: str) -> list[Json]:
         """Return accounts that match any of username, e-mail, first name or last name, ignoring case."""
-        shared = {name: value for name, value in known.items() if name in _SOUGHT and value}
-        if not shared:
+        filters = {name: value for name, value in criteria.items() if name in _SEARCH_FIELDS and value}
+        if not filters:
             return []
-        condition = " or ".join(f"lower({name}) = lower(?)" for name in shared)
+        condition = " or ".join(f"lower({name}) = lower(?)" for name in filters)
         query = f"select * from account where {condition} order by idnumber"  # noqa: S608
-        return [_account(row) for row in self._rows(query, *shared.values())]
+        return [_account_to_json(row) for row in self._rows(query, *filters.values())]
 
     def jobs(self, account: str | None = None) -> list[Json]:
         """Return the job assignments of one account, or of all."""
@@ -93,22 +93,22 @@ class SandboxLms:
     def certifications(self, idnumber: str | None = None) -> dict[str, list[Json]]:
         """Return current and past certifications of one account, or of all: ``{"current": [], "history": []}``."""
         return {
-            "current": self._of("held", idnumber, "certification"),
-            "history": self._of("history", idnumber, "certification, completed_on"),
+            "current": self._select_for_account("held", idnumber, "certification"),
+            "history": self._select_for_account("history", idnumber, "certification, completed_on"),
         }
 
     def evidence(self, idnumber: str | None = None) -> list[Json]:
         """Return the evidence items of one account, or of all."""
-        return self._of("evidence", idnumber, "reference")
+        return self._select_for_account("evidence", idnumber, "reference")
 
-    def live(self, day: date, share: float = 0.02) -> int:
+    def simulate_day(self, day: date, share: float = 0.02) -> int:
         """Have a share of the active accounts (0 to 1, at least one account) complete a certification on a day.
 
         Each chooses a certification that is expired, near expiry or missing. Idempotent: a second call for the same day
         returns the same count and adds nothing.
         """
         with database.transaction(self._state) as db:
-            return learners.live(db, f"{self._seed}|{self._vpd}", day, share)
+            return learners.simulate_day(db, f"{self._seed}|{self._vpd}", day, share)
 
     def export_completions(self, folder: Path, now: datetime) -> Path | None:
         """Write the learners' unexported completions as CSV; return None if there are none.
@@ -125,9 +125,9 @@ class SandboxLms:
             learners.finish_export(db, export)
         return path
 
-    def outage(self, on: bool) -> None:
+    def set_outage(self, on: bool) -> None:
         """Turn on or off an outage, during which every request gets 503."""
-        self._out = on
+        self._unavailable = on
 
     def limit_per_minute(self, requests: int | None) -> None:
         """Respond with 429 to more than this many requests within 60 seconds; None removes the limit."""
@@ -136,11 +136,11 @@ class SandboxLms:
             self._admitted.clear()
 
     @property
-    def is_out(self) -> bool:
+    def is_unavailable(self) -> bool:
         """Whether the outage switch is on."""
-        return self._out
+        return self._unavailable
 
-    def admit(self) -> bool:
+    def admit_request(self) -> bool:
         """Count one request and return whether the rate limit allows it."""
         with self._lock:
             if self._limit is None:
@@ -153,7 +153,7 @@ class SandboxLms:
             self._admitted.append(now)
             return True
 
-    def _of(self, table: str, idnumber: str | None, order: str) -> list[Json]:
+    def _select_for_account(self, table: str, idnumber: str | None, order: str) -> list[Json]:
         condition = "where idnumber = ?" if idnumber is not None else ""
         query = f"select * from {table} {condition} order by idnumber, {order}"  # noqa: S608
         return [dict(row) for row in self._rows(query, *([] if idnumber is None else [idnumber]))]
@@ -163,5 +163,5 @@ class SandboxLms:
             return db.execute(query, values).fetchall()
 
 
-def _account(row: sqlite3.Row) -> Json:
+def _account_to_json(row: sqlite3.Row) -> Json:
     return {**dict(row), "suspended": bool(row["suspended"]), "fields": json.loads(row["fields"])}

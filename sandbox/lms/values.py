@@ -7,7 +7,7 @@ from typing import Annotated, Final, Literal, NoReturn
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict
 
-LENGTHS: Final = {"idnumber": 255, "username": 100, "firstname": 100, "lastname": 100, "email": 100}
+MAX_LENGTHS: Final = {"idnumber": 255, "username": 100, "firstname": 100, "lastname": 100, "email": 100}
 _ISO_DAY: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")
 
 
@@ -26,7 +26,7 @@ class BaseOperation(BaseModel):
     idnumber: Text = ""
 
 
-class Answer(BaseModel):
+class SandboxResult(BaseModel):
     """The result of one operation. ``reason`` contains field names and codes, never personal data."""
 
     model_config = ConfigDict(frozen=True)
@@ -40,12 +40,12 @@ class RejectedError(Exception):
 
     def __init__(self, code: str, reason: str) -> None:
         super().__init__(code)
-        self.answer = Answer(status="rejected", code=code, reason=reason)
+        self.result = SandboxResult(status="rejected", code=code, reason=reason)
 
 
-def applied(code: str, reason: str = "") -> Answer:
+def applied(code: str, reason: str = "") -> SandboxResult:
     """Return the result of an operation that was applied, now or earlier."""
-    return Answer(status="applied", code=code, reason=reason)
+    return SandboxResult(status="applied", code=code, reason=reason)
 
 
 def require_values(operation: BaseOperation, *names: str) -> None:
@@ -54,8 +54,8 @@ def require_values(operation: BaseOperation, *names: str) -> None:
         value = getattr(operation, name)
         if not value.strip():
             raise RejectedError("value-missing", f"{name} must not be blank")
-        if len(value) > LENGTHS.get(name, 255):
-            raise RejectedError("value-too-long", f"{name} is longer than {LENGTHS.get(name, 255)} characters")
+        if len(value) > MAX_LENGTHS.get(name, 255):
+            raise RejectedError("value-too-long", f"{name} is longer than {MAX_LENGTHS.get(name, 255)} characters")
 
 
 def require_account(db: sqlite3.Connection, operation: BaseOperation) -> sqlite3.Row:
@@ -70,10 +70,10 @@ def require_account(db: sqlite3.Connection, operation: BaseOperation) -> sqlite3
 def require_day(name: str, value: str) -> str:
     """Return an ISO date unchanged. Raises RejectedError if it is invalid."""
     try:
-        return date.fromisoformat(value).isoformat() if _ISO_DAY.fullmatch(value) else _no_day(name)
+        return date.fromisoformat(value).isoformat() if _ISO_DAY.fullmatch(value) else _raise_invalid_date(name)
     except ValueError:
-        return _no_day(name)
+        return _raise_invalid_date(name)
 
 
-def _no_day(name: str) -> NoReturn:
+def _raise_invalid_date(name: str) -> NoReturn:
     raise RejectedError("invalid-date", f"{name} is not a date of the form YYYY-MM-DD")

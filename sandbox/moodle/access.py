@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Final
 from zoneinfo import ZoneInfo
 
-from sandbox.moodle.errors import MoodleError, access_refused, barred, invalid_parameter, invalid_token, no_record
+from sandbox.moodle.errors import MoodleError, access_refused, account_locked, invalid_parameter, invalid_token, no_record
 
 USE: Final = "webservice/rest:use"
 CREATE: Final = "moodle/user:create"
@@ -64,12 +64,12 @@ class Caller:
     now: int = 0
     """The time of the call, in epoch seconds."""
 
-    def may(self, capability: str) -> bool:
+    def has_capability(self, capability: str) -> bool:
         """Whether the account has the capability; an administrator has all."""
         return self.admin or capability in self.capabilities
 
 
-def zone_of(timezone: str, site: str) -> ZoneInfo:
+def resolve_timezone(timezone: str, site: str) -> ZoneInfo:
     """Return an account's time zone; ``99`` means the site's."""
     return ZoneInfo(site if timezone == "99" else timezone)
 
@@ -81,27 +81,27 @@ def authenticate(db: sqlite3.Connection, token: str, site_zone: str) -> Caller:
     ).fetchone()
     if row is None or row["deleted"]:
         raise invalid_token()
-    refused = _bar(row)
-    if refused:
-        raise refused
-    found = db.execute("select name from capability where user = ?", (row["id"],)).fetchall()
+    error = _check_account(row)
+    if error:
+        raise error
+    rows = db.execute("select name from capability where user = ?", (row["id"],)).fetchall()
     caller = Caller(
-        row["id"], zone_of(row["timezone"], site_zone), bool(row["admin"]), frozenset(one["name"] for one in found)
+        row["id"], resolve_timezone(row["timezone"], site_zone), bool(row["admin"]), frozenset(capability["name"] for capability in rows)
     )
-    if not caller.may(USE):
+    if not caller.has_capability(USE):
         raise access_refused()
     return caller
 
 
-def _bar(row: sqlite3.Row) -> MoodleError | None:
+def _check_account(row: sqlite3.Row) -> MoodleError | None:
     if row["state"] != "valid":
         return access_refused()
     if row["suspended"]:
-        return barred("wsaccessusersuspended")
+        return account_locked("wsaccessusersuspended")
     if row["auth"] == "nologin":
-        return barred("wsaccessusernologin")
+        return account_locked("wsaccessusernologin")
     if row["must_change_password"]:
-        return barred("forcepasswordchangenotice")
+        return account_locked("forcepasswordchangenotice")
     return None
 
 

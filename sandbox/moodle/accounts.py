@@ -18,7 +18,7 @@ from sandbox.moodle.errors import (
 )
 from shared.json_types import Json
 
-LENGTHS: Final[Mapping[str, int]] = {
+MAX_LENGTHS: Final[Mapping[str, int]] = {
     "username": 100,
     "firstname": 100,
     "lastname": 100,
@@ -34,59 +34,59 @@ LENGTHS: Final[Mapping[str, int]] = {
     "phone2": 20,
 }
 
-_COLUMNS: Final = (*LENGTHS, "auth", "timezone", "lang", "description", "mailformat", "country")
-_INTERNAL: Final = frozenset({"manual", "nologin"})
+_COLUMNS: Final = (*MAX_LENGTHS, "auth", "timezone", "lang", "description", "mailformat", "country")
+_INTERNAL_AUTH: Final = frozenset({"manual", "nologin"})
 _LABEL = r"[A-Za-z0-9-]+"
 _EMAIL = re.compile(
     rf"[A-Za-z0-9!#$%&'*+/=?^_`{{|}}~-]+(?:\.[A-Za-z0-9!#$%&'*+/=?^_`{{|}}~-]+)*@{_LABEL}(?:\.{_LABEL})+"
 )
-_POLICY = re.compile(r"(?=.*[0-9])(?=.*[a-z])(?=.*[A-Z])(?=.*[^A-Za-z0-9]).{8,}", re.DOTALL)
+_PASSWORD_POLICY = re.compile(r"(?=.*[0-9])(?=.*[a-z])(?=.*[A-Z])(?=.*[^A-Za-z0-9]).{8,}", re.DOTALL)
 
 
-def create(db: sqlite3.Connection, caller: Caller, users: list[Json], *, raced: bool) -> list[Json]:
+def create_users(db: sqlite3.Connection, caller: Caller, users: list[Json], *, raced: bool) -> list[Json]:
     """Create accounts; an error in one rolls back all. Idnumbers may repeat. Raises MoodleError.
 
     ``raced`` skips the checks for a duplicate username and e-mail address, as when a concurrent call wins.
     """
-    if not caller.may(access.CREATE):
+    if not caller.has_capability(access.CREATE):
         raise no_permission("Create users")
-    return [_create(db, caller, given, raced=raced) for given in users]
+    return [_create_user(db, caller, user_data, raced=raced) for user_data in users]
 
 
-def _create(db: sqlite3.Connection, caller: Caller, given: Json, *, raced: bool) -> Json:
-    _require_sound(given)
+def _create_user(db: sqlite3.Connection, caller: Caller, user_data: Json, *, raced: bool) -> Json:
+    _require_valid(user_data)
     if not raced:
-        _require_free(db, given)
-    values = {name: given[name] for name in _COLUMNS if name in given} | {"country": _country(given.get("country"))}
-    user = _write(db, None, values)
+        _require_unique(db, user_data)
+    values = {name: user_data[name] for name in _COLUMNS if name in user_data} | {"country": _normalise_country(user_data.get("country"))}
+    user = _save_user(db, None, values)
     forced = {"type": "auth_forcepasswordchange", "value": "1"}
-    _finish(
-        db, caller, user, given | {"preferences": [*given.get("preferences", []), forced]} if _mails(given) else given
+    _save_fields_and_preferences(
+        db, caller, user, user_data | {"preferences": [*user_data.get("preferences", []), forced]} if _emails_password(user_data) else user_data
     )
-    return {"id": user, "username": given["username"]}
+    return {"id": user, "username": user_data["username"]}
 
 
-def _mails(given: Json) -> bool:
-    return bool(given.get("createpassword"))
+def _emails_password(user_data: Json) -> bool:
+    return bool(user_data.get("createpassword"))
 
 
-def _require_free(db: sqlite3.Connection, given: Json) -> None:
-    if db.execute('select 1 from "user" where username = ?', (given["username"],)).fetchone():
+def _require_unique(db: sqlite3.Connection, user_data: Json) -> None:
+    if db.execute('select 1 from "user" where username = ?', (user_data["username"],)).fetchone():
         raise invalid_parameter()
-    if shares_email(db, given["email"], 0):
+    if is_email_taken(db, user_data["email"], 0):
         raise invalid_parameter()
 
 
-def _require_sound(given: Json) -> None:
-    if not given["username"] or not given["firstname"].strip() or not given["lastname"].strip():
+def _require_valid(user_data: Json) -> None:
+    if not user_data["username"] or not user_data["firstname"].strip() or not user_data["lastname"].strip():
         raise invalid_parameter()
-    password = given.get("password", "")
-    if given.get("auth", "manual") in _INTERNAL and not _mails(given):
+    password = user_data.get("password", "")
+    if user_data.get("auth", "manual") in _INTERNAL_AUTH and not _emails_password(user_data):
         if not password:
             raise invalid_parameter()
-        if not _POLICY.fullmatch(password):
+        if not _PASSWORD_POLICY.fullmatch(password):
             raise password_policy()
-    if not is_email(given["email"]):
+    if not is_email(user_data["email"]):
         raise invalid_parameter()
 
 
@@ -95,27 +95,27 @@ def is_email(text: str) -> bool:
     return _EMAIL.fullmatch(text) is not None and len(text.partition("@")[0]) <= 64
 
 
-def shares_email(db: sqlite3.Connection, email: str, user: int) -> bool:
+def is_email_taken(db: sqlite3.Connection, email: str, user: int) -> bool:
     """Whether another account has the address, in any letter case."""
-    found = db.execute(
+    row = db.execute(
         'select 1 from "user" where lower(email) = lower(?) and id <> ? and not deleted', (email, user)
     ).fetchone()
-    return found is not None
+    return row is not None
 
 
-def _country(code: str | None) -> str:
+def _normalise_country(code: str | None) -> str:
     return code if code and re.fullmatch(r"[A-Z]{2}", code) and code != "XX" else "0" if code else ""
 
 
-def _write(db: sqlite3.Connection, user: int | None, values: Json) -> int:
-    if any(len(values[name]) > most for name, most in LENGTHS.items() if name in values):
+def _save_user(db: sqlite3.Connection, user: int | None, values: Json) -> int:
+    if any(len(values[name]) > max_length for name, max_length in MAX_LENGTHS.items() if name in values):
         raise write_failed()
     try:
         if user is None:
             names = ", ".join(values)
-            marks = ", ".join("?" * len(values))
-            made = db.execute(f'insert into "user" ({names}) values ({marks})', tuple(values.values()))  # noqa: S608
-            return int(made.lastrowid or 0)
+            placeholders = ", ".join("?" * len(values))
+            cursor = db.execute(f'insert into "user" ({names}) values ({placeholders})', tuple(values.values()))  # noqa: S608
+            return int(cursor.lastrowid or 0)
         assigned = "".join(f"{name} = ?, " for name in values)
         db.execute(f'update "user" set {assigned} changes = changes + 1 where id = ?', (*values.values(), user))  # noqa: S608
     except sqlite3.IntegrityError as error:
@@ -123,51 +123,51 @@ def _write(db: sqlite3.Connection, user: int | None, values: Json) -> int:
     return user
 
 
-def _finish(db: sqlite3.Connection, caller: Caller, user: int, given: Json) -> None:
-    fields.store(db, user, given.get("customfields", []), caller.zone)
-    if "preferences" in given:
-        kept = {one["type"]: one["value"] for one in given["preferences"]}
-        db.execute('update "user" set preferences = ? where id = ?', (json.dumps(kept), user))
+def _save_fields_and_preferences(db: sqlite3.Connection, caller: Caller, user: int, user_data: Json) -> None:
+    fields.save_values(db, user, user_data.get("customfields", []), caller.zone)
+    if "preferences" in user_data:
+        preferences = {preference["type"]: preference["value"] for preference in user_data["preferences"]}
+        db.execute('update "user" set preferences = ? where id = ?', (json.dumps(preferences), user))
 
 
-def update(db: sqlite3.Connection, caller: Caller, users: list[Json]) -> Json | MoodleError:
+def update_users(db: sqlite3.Connection, caller: Caller, users: list[Json]) -> Json | MoodleError:
     """Update each account separately. Raises MoodleError before any change if the capability is missing.
 
     A password that breaks the policy invalidates the whole response, but the other updates are kept. The error is then
     returned instead of raised.
     """
-    if not caller.may(access.UPDATE):
+    if not caller.has_capability(access.UPDATE):
         raise no_permission("Update user profiles")
     warnings: list[Json] = []
-    spoilt = False
-    for given in users:
+    response_invalid = False
+    for user_data in users:
         try:
-            code = _update(db, caller, given)
+            code = _update_user(db, caller, user_data)
         except MoodleError as error:
             code = error.errorcode
         if code:
-            warnings.append({"item": "user", "itemid": given["id"], "warningcode": code, "message": f"error/{code}"})
-        spoilt = spoilt or "<" in code
-    return invalid_response() if spoilt else {"warnings": warnings}
+            warnings.append({"item": "user", "itemid": user_data["id"], "warningcode": code, "message": f"error/{code}"})
+        response_invalid = response_invalid or "<" in code
+    return invalid_response() if response_invalid else {"warnings": warnings}
 
 
-def _update(db: sqlite3.Connection, caller: Caller, given: Json) -> str:
+def _update_user(db: sqlite3.Connection, caller: Caller, user_data: Json) -> str:
     """Update one account, or return a warning code. All checks run before anything is written."""
-    row = db.execute('select * from "user" where id = ?', (given["id"],)).fetchone()
-    refused = _protection(caller, row) or _email_fault(db, row, given.get("email"))
-    if refused:
-        return refused
-    if "password" in given and not _POLICY.fullmatch(given["password"]):
+    row = db.execute('select * from "user" where id = ?', (user_data["id"],)).fetchone()
+    warning_code = _check_protected(caller, row) or _check_email(db, row, user_data.get("email"))
+    if warning_code:
+        return warning_code
+    if "password" in user_data and not _PASSWORD_POLICY.fullmatch(user_data["password"]):
         raise password_policy()
     names = (*_COLUMNS, "suspended")
-    user = _write(db, row["id"], {name: given[name] for name in names if name in given})
-    _finish(db, caller, user, given)
-    if given.get("suspended"):
+    user = _save_user(db, row["id"], {name: user_data[name] for name in names if name in user_data})
+    _save_fields_and_preferences(db, caller, user, user_data)
+    if user_data.get("suspended"):
         db.execute("delete from session where user = ?", (user,))
     return ""
 
 
-def _protection(caller: Caller, row: sqlite3.Row | None) -> str:
+def _check_protected(caller: Caller, row: sqlite3.Row | None) -> str:
     if row is None:
         return "invaliduserid"
     if row["deleted"]:
@@ -177,9 +177,9 @@ def _protection(caller: Caller, row: sqlite3.Row | None) -> str:
     return "usernotupdatedguest" if row["username"] == "guest" else ""
 
 
-def _email_fault(db: sqlite3.Connection, row: sqlite3.Row, email: str | None) -> str:
+def _check_email(db: sqlite3.Connection, row: sqlite3.Row, email: str | None) -> str:
     if email is None or email == row["email"]:
         return ""
     if not is_email(email):
         return "useremailinvalid"
-    return "useremailduplicate" if shares_email(db, email, row["id"]) else ""
+    return "useremailduplicate" if is_email_taken(db, email, row["id"]) else ""

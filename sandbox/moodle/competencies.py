@@ -40,20 +40,20 @@ class Competencies:
         """Add a framework with its own scale; ``proficient`` lists the proficient values by position, from 1."""
         with database.transaction(self._state) as db:
             scale, config = _add_scale(db, values, proficient)
-            made = db.execute(
+            cursor = db.execute(
                 "insert into framework (idnumber, scale, config) values (?, ?, ?)", (idnumber, scale, config)
             )
-            return int(made.lastrowid or 0)
+            return int(cursor.lastrowid or 0)
 
     def add(self, framework: int, idnumber: str, values: Sequence[str] = (), proficient: Sequence[int] = ()) -> int:
         """Add a competency, with a scale of its own if ``values`` are given."""
         with database.transaction(self._state) as db:
             scale, config = _add_scale(db, values, proficient) if values else (None, None)
-            made = db.execute(
+            cursor = db.execute(
                 "insert into competency (framework, idnumber, scale, config) values (?, ?, ?, ?)",
                 (framework, idnumber, scale, config),
             )
-            return int(made.lastrowid or 0)
+            return int(cursor.lastrowid or 0)
 
     def rating(self, user: int, competency: int) -> int | None:
         """Return the current rating of an account."""

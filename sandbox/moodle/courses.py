@@ -15,10 +15,10 @@ from sandbox import database
 from sandbox.moodle import access
 from sandbox.moodle.access import Caller
 from sandbox.moodle.errors import invalid_parameter, no_course_access, no_record, refused
-from sandbox.moodle.params import Node, Struct, Value
+from sandbox.moodle.params import Node, StructParam, ScalarParam
 from shared.json_types import Json
 
-Work = Callable[[sqlite3.Connection, Caller, Json], Any]
+FunctionHandler = Callable[[sqlite3.Connection, Caller, Json], Any]
 
 SCHEMA: Final = """
 create table if not exists course (
@@ -36,7 +36,7 @@ create table if not exists completion (
     course integer not null, user integer not null, completed integer not null, primary key (course, user));
 """
 
-NOBODY: Final = 0
+NO_USER: Final = 0
 """The user id of an enrolment method without participants."""
 
 
@@ -54,23 +54,23 @@ class Courses:
         criteria: Json = {f"activity {number}": 0 for number in range(1, activities + 1)}
         criteria |= {"date": after} if after else {}
         with database.transaction(self._state) as db:
-            made = db.execute(
+            cursor = db.execute(
                 "insert into course (idnumber, shortname, criteria, aggregation) values (?, ?, ?, ?)",
                 (idnumber, shortname or idnumber, json.dumps(criteria), 2 if any_of else 1),
             )
-            return int(made.lastrowid or 0)
+            return int(cursor.lastrowid or 0)
 
-    def enrol(self, course: int, user: int = NOBODY, method: str = "manual") -> None:
+    def enrol(self, course: int, user: int = NO_USER, method: str = "manual") -> None:
         """Enrol a user. Without one, only the enrolment method is added."""
         with database.transaction(self._state) as db:
             db.execute("insert or ignore into enrolment values (?, ?, ?)", (course, user, method))
 
-    def leave(self, course: int, user: int) -> None:
+    def unenrol(self, course: int, user: int) -> None:
         """Remove all of a user's enrolments. Completions are kept but hidden."""
         with database.transaction(self._state) as db:
             db.execute("delete from enrolment where course = ? and user = ?", (course, user))
 
-    def do(self, course: int, user: int, activity: int = 1) -> None:
+    def complete_activity(self, course: int, user: int, activity: int = 1) -> None:
         """Complete an activity now. It counts immediately for an enrolled user."""
         name = f"activity {activity}"
         with database.transaction(self._state) as db:
@@ -79,7 +79,7 @@ class Courses:
             if _is_enrolled(db, course, user):
                 db.execute("insert or ignore into criterion select * from activity where course = ? and user = ? "
                            "and name = ?", (course, user, name))  # fmt: skip
-                _complete(db, course, user)
+                _complete_if_ready(db, course, user)
 
     def reset(self, course: int, user: int) -> None:
         """Delete a user's progress in a course, as before a retake."""
@@ -87,72 +87,72 @@ class Courses:
             for table in ("activity", "criterion", "completion"):
                 db.execute(f"delete from {table} where course = ? and user = ?", (course, user))  # noqa: S608
 
-    def cron(self) -> None:
+    def run_cron(self) -> None:
         """Complete courses whose criteria were recorded earlier, then record newly met criteria."""
         with database.transaction(self._state) as db:
-            pairs = db.execute("select distinct course, user from enrolment where user <> ?", (NOBODY,)).fetchall()
+            pairs = db.execute("select distinct course, user from enrolment where user <> ?", (NO_USER,)).fetchall()
             for pair in pairs:
-                _complete(db, pair["course"], pair["user"])
+                _complete_if_ready(db, pair["course"], pair["user"])
             for pair in pairs:
-                _note(db, pair["course"], pair["user"], int(self._clock()))
+                _record_criteria(db, pair["course"], pair["user"], int(self._clock()))
 
 
 def _is_enrolled(db: sqlite3.Connection, course: int, user: int) -> bool:
-    found = db.execute("select 1 from enrolment where course = ? and user = ?", (course, user)).fetchone()
-    return found is not None
+    row = db.execute("select 1 from enrolment where course = ? and user = ?", (course, user)).fetchone()
+    return row is not None
 
 
-def _criteria(db: sqlite3.Connection, course: int) -> Json:
-    found: Json = json.loads(db.execute("select criteria from course where id = ?", (course,)).fetchone()["criteria"])
-    return found
+def _load_criteria(db: sqlite3.Connection, course: int) -> Json:
+    criteria: Json = json.loads(db.execute("select criteria from course where id = ?", (course,)).fetchone()["criteria"])
+    return criteria
 
 
-def _note(db: sqlite3.Connection, course: int, user: int, now: int) -> None:
+def _record_criteria(db: sqlite3.Connection, course: int, user: int, now: int) -> None:
     db.execute("insert or ignore into criterion select * from activity where course = ? and user = ?", (course, user))
-    after = _criteria(db, course).get("date", 0)
+    after = _load_criteria(db, course).get("date", 0)
     if after and after <= now:
         db.execute("insert or ignore into criterion values (?, ?, 'date', ?)", (course, user, after))
 
 
-def _complete(db: sqlite3.Connection, course: int, user: int) -> None:
+def _complete_if_ready(db: sqlite3.Connection, course: int, user: int) -> None:
     done = db.execute("select name, done from criterion where course = ? and user = ?", (course, user)).fetchall()
     row = db.execute("select criteria, aggregation from course where id = ?", (course,)).fetchone()
-    wanted = set(json.loads(row["criteria"]))
-    enough = {one["name"] for one in done} >= wanted if row["aggregation"] == 1 else bool(done)
+    required = set(json.loads(row["criteria"]))
+    enough = {criterion["name"] for criterion in done} >= required if row["aggregation"] == 1 else bool(done)
     if enough and done:
-        moment = max(one["done"] for one in done)
-        db.execute("insert or ignore into completion values (?, ?, ?)", (course, user, moment))
+        completed_at = max(criterion["done"] for criterion in done)
+        db.execute("insert or ignore into completion values (?, ?, ?)", (course, user, completed_at))
 
 
-def _status(db: sqlite3.Connection, caller: Caller, asked: Json) -> Json:
+def _get_completion_status(db: sqlite3.Connection, caller: Caller, args: Json) -> Json:
     """Return each criterion's time. The response has no completion time for the course itself."""
-    course, user = asked["courseid"], asked["userid"]
+    course, user = args["courseid"], args["userid"]
     row = db.execute("select * from course where id = ?", (course,)).fetchone()
     if row is None:
         raise no_record("course")
     learner = db.execute('select deleted from "user" where id = ?', (user,)).fetchone()
     if learner is None or learner["deleted"]:
         raise refused("userdeleted" if learner else "invaliduser")
-    if not caller.may(access.COURSE_VIEW):
+    if not caller.has_capability(access.COURSE_VIEW):
         raise no_course_access()
-    if not caller.may(access.COMPLETION_VIEW):
+    if not caller.has_capability(access.COMPLETION_VIEW):
         raise refused("cannotviewreport")
     if not _is_enrolled(db, course, user):
         raise refused("usernotenroled")
-    found = db.execute("select name, done from criterion where course = ? and user = ?", (course, user)).fetchall()
-    done = {one["name"]: one["done"] for one in found}
+    rows = db.execute("select name, done from criterion where course = ? and user = ?", (course, user)).fetchall()
+    done = {criterion["name"]: criterion["done"] for criterion in rows}
     completed = db.execute("select 1 from completion where course = ? and user = ?", (course, user)).fetchone()
     return {
         "completionstatus": {
             "completed": completed is not None,
             "aggregation": row["aggregation"],
-            "completions": [_criterion(name, done.get(name)) for name in json.loads(row["criteria"])],
+            "completions": [_format_criterion(name, done.get(name)) for name in json.loads(row["criteria"])],
         },
         "warnings": [],
     }
 
 
-def _criterion(name: str, done: int | None) -> Json:
+def _format_criterion(name: str, done: int | None) -> Json:
     return {
         "type": 2 if name == "date" else 4,
         "title": "Date" if name == "date" else "Activity completion",
@@ -163,20 +163,20 @@ def _criterion(name: str, done: int | None) -> Json:
     }
 
 
-def _courses(db: sqlite3.Connection, caller: Caller, asked: Json) -> Json:
+def _get_courses_by_field(db: sqlite3.Connection, caller: Caller, args: Json) -> Json:
     del caller
-    if asked.get("field") not in ("id", "idnumber", "shortname"):
+    if args.get("field") not in ("id", "idnumber", "shortname"):
         raise invalid_parameter()
     rows = db.execute("select * from course order by id").fetchall()
-    found = [row for row in rows if str(row[asked["field"]]) == asked.get("value", "")]
-    courses = [{name: row[name] for name in ("id", "idnumber", "shortname")} for row in found]
+    matches = [row for row in rows if str(row[args["field"]]) == args.get("value", "")]
+    courses = [{name: row[name] for name in ("id", "idnumber", "shortname")} for row in matches]
     return {"courses": courses, "warnings": []}
 
 
-_WHOLE: Final = Value("int", required=True)
+_REQUIRED_INT: Final = ScalarParam("int", required=True)
 
-FUNCTIONS: Final[dict[str, tuple[Node, Work]]] = {
-    "core_completion_get_course_completion_status": (Struct({"courseid": _WHOLE, "userid": _WHOLE}), _status),
-    "core_course_get_courses_by_field": (Struct({"field": Value("alpha"), "value": Value("raw")}), _courses),
+FUNCTIONS: Final[dict[str, tuple[Node, FunctionHandler]]] = {
+    "core_completion_get_course_completion_status": (StructParam({"courseid": _REQUIRED_INT, "userid": _REQUIRED_INT}), _get_completion_status),
+    "core_course_get_courses_by_field": (StructParam({"field": ScalarParam("alpha"), "value": ScalarParam("raw")}), _get_courses_by_field),
 }
 """The parameter schema and handler of each function."""

@@ -27,7 +27,7 @@ class MoodleError(Exception):
         )
 
 
-_UNDERGOING: Final = "The site is undergoing maintenance and is currently not available"
+_MAINTENANCE_MESSAGE: Final = "The site is undergoing maintenance and is currently not available"
 _POLICY: Final = (
     "<div>Passwords must be at least 8 characters long.</div><div>Passwords must have mixed characters.</div>"
 )
@@ -58,9 +58,9 @@ def access_refused() -> MoodleError:
     return MoodleError("webservice_access_exception", "accessexception", "Access control exception")
 
 
-def no_permission(what: str) -> MoodleError:
+def no_permission(capability: str) -> MoodleError:
     """A capability for writing is missing."""
-    text = f"Sorry, but you do not currently have permissions to do that ({what})."
+    text = f"Sorry, but you do not currently have permissions to do that ({capability})."
     return MoodleError("required_capability_exception", "nopermissions", text)
 
 
@@ -102,17 +102,17 @@ def key_already_set() -> MoodleError:
     return MoodleError("moodle_exception", "keyalreadyset", "error/keyalreadyset")
 
 
-def barred(code: str) -> MoodleError:
+def account_locked(code: str) -> MoodleError:
     """The service account is not allowed to sign in."""
     return MoodleError("moodle_exception", code, f"error/{code}")
 
 
 def maintenance() -> MoodleError:
     """The administrator's maintenance page is on."""
-    return MoodleError("moodle_exception", "sitemaintenance", _UNDERGOING)
+    return MoodleError("moodle_exception", "sitemaintenance", _MAINTENANCE_MESSAGE)
 
 
-def database_away() -> MoodleError:
+def database_unavailable() -> MoodleError:
     """The site cannot connect to its database."""
     return MoodleError("dml_connection_exception", "dbconnectionfailed", "<p>Error: Database connection failed</p>")
 

@@ -11,29 +11,29 @@ _LEARNING: Final = ratings.FUNCTIONS | courses.FUNCTIONS | reports.FUNCTIONS | p
 _TRANSPORT: Final = ("wstoken", "wsfunction", "moodlewsrestformat")
 
 
-def serve(db: sqlite3.Connection, caller: Caller, form: Tree, *, raced: bool = False) -> Any:  # noqa: ANN401
+def call_function(db: sqlite3.Connection, caller: Caller, form: Tree, *, raced: bool = False) -> Any:  # noqa: ANN401
     """Run the function that a form names. Raises MoodleError for parameters, then capabilities, then rules.
 
     ``raced`` makes a creation's uniqueness checks miss what a concurrent call has created.
     """
     function = require_function(db, form.get("wsfunction"))
-    given = {name: value for name, value in form.items() if name not in _TRANSPORT}
+    raw_args = {name: value for name, value in form.items() if name not in _TRANSPORT}
     match function:
         case "core_webservice_get_site_info":
-            params.checked(params.NOTHING, given)
+            params.validate(params.NO_PARAMS, raw_args)
             return lookups.site_info(db, caller)
         case "core_user_create_users":
-            users = params.checked(params.CREATE, given)["users"]
-            return accounts.create(db, caller, users, raced=raced)
+            users = params.validate(params.CREATE, raw_args)["users"]
+            return accounts.create_users(db, caller, users, raced=raced)
         case "core_user_update_users":
-            users = params.checked(params.UPDATE, given)["users"]
-            return accounts.update(db, caller, users)
+            users = params.validate(params.UPDATE, raw_args)["users"]
+            return accounts.update_users(db, caller, users)
         case "core_user_get_users_by_field":
-            asked = params.checked(params.BY_FIELD, given)
-            return lookups.by_field(db, caller, asked["field"], asked["values"])
+            args = params.validate(params.BY_FIELD, raw_args)
+            return lookups.get_users_by_field(db, caller, args["field"], args["values"])
         case "core_user_get_users":
-            asked = params.checked(params.SEARCH, given)
-            return lookups.search(db, caller, asked["criteria"])
+            args = params.validate(params.SEARCH, raw_args)
+            return lookups.search_users(db, caller, args["criteria"])
         case _:
-            parameters, work = _LEARNING[function]
-            return work(db, caller, params.checked(parameters, given))
+            parameters, handler = _LEARNING[function]
+            return handler(db, caller, params.validate(parameters, raw_args))

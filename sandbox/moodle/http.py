@@ -19,7 +19,7 @@ from sandbox.moodle.access import PLUGIN
 from sandbox.moodle.errors import MoodleError, invalid_response
 from sandbox.moodle.site import SandboxMoodle
 
-MAX_BODY: Final = 64 * 1024 * 1024
+MAX_BODY_BYTES: Final = 64 * 1024 * 1024
 """PHP's ``post_max_size``. A longer body is dropped entirely."""
 
 _WRITES: Final = (
@@ -38,12 +38,12 @@ def create_app(moodle: SandboxMoodle) -> FastAPI:
 
     @app.api_route("/webservice/rest/server.php", methods=["GET", "POST", "PUT", "DELETE", "HEAD"])
     async def server(request: Request) -> Response:
-        return _closed(moodle) or await _answer(moodle, await _pairs(moodle, request))
+        return _outage_response(moodle) or await _handle_call(moodle, await _read_variables(moodle, request))
 
     return app
 
 
-def _closed(moodle: SandboxMoodle) -> Response | None:
+def _outage_response(moodle: SandboxMoodle) -> Response | None:
     """Return the response for a site-wide outage, if there is one."""
     match moodle.faults.state:
         case "maintenance-page":
@@ -57,16 +57,16 @@ def _closed(moodle: SandboxMoodle) -> Response | None:
             return None
 
 
-async def _pairs(moodle: SandboxMoodle, request: Request) -> params.Pairs:
+async def _read_variables(moodle: SandboxMoodle, request: Request) -> params.Pairs:
     """Return the query and form variables. Other kinds of body, and that of a PUT, are ignored."""
     pairs = params.read_form(request.url.query.encode(), moodle.variables)
     body = await request.body()
     is_form = request.method == "POST" and request.headers.get("content-type", "").startswith(_FORM)
-    return pairs + params.read_form(body, moodle.variables) if is_form and len(body) <= MAX_BODY else pairs
+    return pairs + params.read_form(body, moodle.variables) if is_form and len(body) <= MAX_BODY_BYTES else pairs
 
 
-async def _answer(moodle: SandboxMoodle, pairs: params.Pairs) -> Response:
-    form = params.tree(pairs)
+async def _handle_call(moodle: SandboxMoodle, pairs: params.Pairs) -> Response:
+    form = params.build_tree(pairs)
     function = str(form.get("wsfunction", ""))
     moodle.calls.append((function, len(pairs)))
     writes = function in _WRITES or (function == PLUGIN and form.get("operation") == "rate")
@@ -77,36 +77,36 @@ async def _answer(moodle: SandboxMoodle, pairs: params.Pairs) -> Response:
     try:
         result = await run_in_threadpool(moodle.call, str(form.get("wstoken", "")), form)
     except MoodleError as error:
-        return _error(error, as_json=as_json)
+        return _error_response(error, as_json=as_json)
     if writes and moodle.faults.invalid_responses:
         moodle.faults.invalid_responses -= 1
-        return _error(invalid_response(), as_json=as_json)
-    return (_spoilt(moodle) if writes else None) or (_json(result) if as_json else _xml(result))
+        return _error_response(invalid_response(), as_json=as_json)
+    return (_inject_response_fault(moodle) if writes else None) or (_json_response(result) if as_json else _xml_response(result))
 
 
-def _error(error: MoodleError, *, as_json: bool) -> Response:
-    return _json(error.body) if as_json else Response(error.xml, media_type="application/xml")
+def _error_response(error: MoodleError, *, as_json: bool) -> Response:
+    return _json_response(error.body) if as_json else Response(error.xml, media_type="application/xml")
 
 
-def _spoilt(moodle: SandboxMoodle) -> Response | None:
+def _inject_response_fault(moodle: SandboxMoodle) -> Response | None:
     if moodle.faults.lose_replies:
         moodle.faults.lose_replies -= 1
-        return StreamingResponse(_broken_off(), headers={"Content-Length": "1000"}, media_type="application/json")
+        return StreamingResponse(_truncated_body(), headers={"Content-Length": "1000"}, media_type="application/json")
     if moodle.faults.proxy_pages:
         moodle.faults.proxy_pages -= 1
         return Response(_PAGE.format("504 Gateway Time-out"), HTTPStatus.GATEWAY_TIMEOUT, media_type="text/html")
     return None
 
 
-async def _broken_off() -> AsyncIterator[bytes]:
+async def _truncated_body() -> AsyncIterator[bytes]:
     yield b'{"warn'
 
 
-def _json(result: Any) -> Response:  # noqa: ANN401 - whatever a function returns
+def _json_response(result: Any) -> Response:  # noqa: ANN401 - whatever a function returns
     return Response(json.dumps(result, ensure_ascii=False).encode(), media_type="application/json")
 
 
-def _xml(result: Any) -> Response:  # noqa: ANN401 - whatever a function returns
+def _xml_response(result: Any) -> Response:  # noqa: ANN401 - whatever a function returns
     """Return a success as XML. All that matters here is that it is not JSON."""
     text = json.dumps(result).replace("&", "&amp;").replace("<", "&lt;")
     head = '<?xml version="1.0" encoding="UTF-8" ?>'

@@ -10,12 +10,12 @@ from sandbox.moodle.access import ALL_DETAILS, DETAILS, FULL_NAMES, IDENTITY, Ca
 from sandbox.moodle.errors import coding_error, invalid_parameter, key_already_set
 from shared.json_types import Json
 
-_NEEDED: Final = {"username": ALL_DETAILS, "idnumber": ALL_DETAILS, "auth": ALL_DETAILS, "email": IDENTITY}
+_REQUIRED_CAPABILITY: Final = {"username": ALL_DETAILS, "idnumber": ALL_DETAILS, "auth": ALL_DETAILS, "email": IDENTITY}
 _NAMES: Final = ("firstname", "lastname")
 _KEYS: Final = ("id", "idnumber", "username", "email", "firstname", "lastname", "auth")
 
 
-def by_field(db: sqlite3.Connection, caller: Caller, field: str, values: list[str]) -> list[Json]:
+def get_users_by_field(db: sqlite3.Connection, caller: Caller, field: str, values: list[str]) -> list[Json]:
     """Return accounts whose field is exactly one of the values, in order of id. Raises MoodleError.
 
     Deleted ones are found by their id only; without the right to see the field only the caller's own account is.
@@ -26,22 +26,22 @@ def by_field(db: sqlite3.Connection, caller: Caller, field: str, values: list[st
         raise invalid_parameter()
     if field == "id" and any(not re.fullmatch(r"-?[0-9]+", value) for value in values):
         raise invalid_parameter()
-    wanted = {value for value in values if value}
+    search_values = {value for value in values if value}
     rows = db.execute('select * from "user" order by id').fetchall()
     return [
-        view(db, caller, row)
+        format_user(db, caller, row)
         for row in rows
-        if str(row[field]) in wanted and (field == "id" or not row["deleted"]) and _finds(caller, row, field)
+        if str(row[field]) in search_values and (field == "id" or not row["deleted"]) and _can_search_by(caller, row, field)
     ]
 
 
-def search(db: sqlite3.Connection, caller: Caller, criteria: list[Json]) -> Json:
+def search_users(db: sqlite3.Connection, caller: Caller, criteria: list[Json]) -> Json:
     """Return the accounts that meet all criteria. Raises MoodleError.
 
     Names and e-mail addresses are LIKE patterns. An unknown key is ignored with a warning, so on its own it matches
     everyone.
     """
-    keys = [one["key"] for one in criteria]
+    keys = [criterion["key"] for criterion in criteria]
     if not keys:
         raise invalid_parameter()
     if len(set(keys)) < len(keys):
@@ -51,43 +51,43 @@ def search(db: sqlite3.Connection, caller: Caller, criteria: list[Json]) -> Json
         for key in keys
         if key not in _KEYS
     ]
-    tests = [_test(one["key"], one["value"]) for one in criteria if one["key"] in _KEYS]
+    tests = [_build_matcher(criterion["key"], criterion["value"]) for criterion in criteria if criterion["key"] in _KEYS]
     rows = db.execute('select * from "user" where not deleted order by id').fetchall()
-    found = [
-        view(db, caller, row)
+    users = [
+        format_user(db, caller, row)
         for row in rows
-        if all(test(row) for test in tests) and all(_finds(caller, row, key) for key in keys)
+        if all(test(row) for test in tests) and all(_can_search_by(caller, row, key) for key in keys)
     ]
-    return {"users": found, "warnings": warnings}
+    return {"users": users, "warnings": warnings}
 
 
-def _finds(caller: Caller, row: sqlite3.Row, field: str) -> bool:
+def _can_search_by(caller: Caller, row: sqlite3.Row, field: str) -> bool:
     if row["id"] == caller.id:
         return True
-    needed = FULL_NAMES if field in _NAMES else _NEEDED.get(field, DETAILS)
-    return caller.may(DETAILS) and caller.may(needed)
+    needed = FULL_NAMES if field in _NAMES else _REQUIRED_CAPABILITY.get(field, DETAILS)
+    return caller.has_capability(DETAILS) and caller.has_capability(needed)
 
 
-def _test(key: str, value: str) -> Callable[[sqlite3.Row], bool]:
+def _build_matcher(key: str, value: str) -> Callable[[sqlite3.Row], bool]:
     if key in ("email", *_NAMES):
-        pattern = like(value)
+        pattern = compile_like(value)
         return lambda row: pattern.fullmatch(row[key]) is not None
     return lambda row: str(row[key]) == value
 
 
-def like(pattern: str) -> re.Pattern[str]:
+def compile_like(pattern: str) -> re.Pattern[str]:
     """Compile a case-insensitive SQL LIKE pattern with ``%``, ``_`` and backslash escapes."""
-    signs = {"%": ".*", "_": "."}
+    wildcards = {"%": ".*", "_": "."}
     parts = re.findall(r"\\.|.", pattern, re.DOTALL)
-    text = "".join(re.escape(part[1:]) if len(part) > 1 else signs.get(part, re.escape(part)) for part in parts)
+    text = "".join(re.escape(part[1:]) if len(part) > 1 else wildcards.get(part, re.escape(part)) for part in parts)
     return re.compile(text, re.IGNORECASE | re.DOTALL)
 
 
-def view(db: sqlite3.Connection, caller: Caller, row: sqlite3.Row) -> Json:
+def format_user(db: sqlite3.Connection, caller: Caller, row: sqlite3.Row) -> Json:
     """Return the fields of an account that the caller may see; all of them for the caller's own."""
     own = row["id"] == caller.id
-    everything = own or caller.may(ALL_DETAILS)
-    seen: Json = {
+    everything = own or caller.has_capability(ALL_DETAILS)
+    visible: Json = {
         "id": row["id"],
         "fullname": f"{row['firstname']} {row['lastname']}",
         "firstaccess": 0,
@@ -97,22 +97,22 @@ def view(db: sqlite3.Connection, caller: Caller, row: sqlite3.Row) -> Json:
         "profileimageurlsmall": "",
         "profileimageurl": "",
     }
-    seen |= {name: row[name] for name in ("city", "country", "institution") if row[name]}
-    if own or caller.may(IDENTITY):
-        seen["email"] = row["email"]
+    visible |= {name: row[name] for name in ("city", "country", "institution") if row[name]}
+    if own or caller.has_capability(IDENTITY):
+        visible["email"] = row["email"]
     if everything:
-        seen |= {name: row[name] for name in ("username", "department", "auth", "lang", "mailformat")}
-        seen |= {"confirmed": True, "theme": ""} | ({"idnumber": row["idnumber"]} if row["idnumber"] else {})
-    if own or caller.may(FULL_NAMES):
-        seen |= {name: row[name] for name in _NAMES}
-    custom = fields.shown(db, row["id"], caller.zone, everything=everything)
-    return seen | ({"customfields": custom} if custom else {})
+        visible |= {name: row[name] for name in ("username", "department", "auth", "lang", "mailformat")}
+        visible |= {"confirmed": True, "theme": ""} | ({"idnumber": row["idnumber"]} if row["idnumber"] else {})
+    if own or caller.has_capability(FULL_NAMES):
+        visible |= {name: row[name] for name in _NAMES}
+    custom = fields.list_values(db, row["id"], caller.zone, everything=everything)
+    return visible | ({"customfields": custom} if custom else {})
 
 
 def site_info(db: sqlite3.Connection, caller: Caller) -> Json:
     """Return the site's description, which lists the service's functions but no capabilities."""
     row = db.execute('select * from "user" where id = ?', (caller.id,)).fetchone()
-    functions = [{"name": one["function"], "version": "2023100900"} for one in db.execute("select * from service")]
+    functions = [{"name": service["function"], "version": "2023100900"} for service in db.execute("select * from service")]
     return {
         "sitename": "Invented Learning",
         "username": row["username"],

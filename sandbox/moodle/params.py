@@ -28,7 +28,7 @@ def read_form(body: bytes, limit: int) -> Pairs:
     return pairs[:limit]
 
 
-def tree(pairs: Sequence[tuple[str, str]]) -> Tree:
+def build_tree(pairs: Sequence[tuple[str, str]]) -> Tree:
     """Return the variables as nested maps: ``a[0][b]=c`` becomes ``{"a": {"0": {"b": "c"}}}``. The last one wins."""
     root: Tree = {}
     for name, value in pairs:
@@ -36,18 +36,18 @@ def tree(pairs: Sequence[tuple[str, str]]) -> Tree:
         if matched is None:
             continue
         path = [matched[1], *re.findall(r"\[([^\[\]]*)\]", matched[2])]
-        place = root
+        node = root
         for step in path[:-1]:
-            inner = place.get(step)
+            inner = node.get(step)
             if not isinstance(inner, dict):
-                inner = place[step] = {}
-            place = inner
-        place[path[-1] or str(len(place))] = value
+                inner = node[step] = {}
+            node = inner
+        node[path[-1] or str(len(node))] = value
     return root
 
 
 @dataclass(frozen=True, slots=True)
-class Value:
+class ScalarParam:
     """A scalar: how it is cleaned, and whether it must be there."""
 
     kind: str
@@ -55,7 +55,7 @@ class Value:
 
 
 @dataclass(frozen=True, slots=True)
-class Struct:
+class StructParam:
     """Named members; any other name is refused."""
 
     members: Mapping[str, "Node"]
@@ -63,52 +63,52 @@ class Struct:
 
 
 @dataclass(frozen=True, slots=True)
-class Many:
+class ListParam:
     """A list; its indexes need not be consecutive, or numbers."""
 
     of: "Node"
     required: bool = False
 
 
-Node = Value | Struct | Many
+Node = ScalarParam | StructParam | ListParam
 
 
-def checked(node: Node, given: object) -> Any:  # noqa: ANN401 - a tree of strings, numbers, maps and lists
+def validate(node: Node, raw: object) -> Any:  # noqa: ANN401 - a tree of strings, numbers, maps and lists
     """Return the input converted to its types. Raises MoodleError (invalidparameter) if it does not fit."""
     match node:
-        case Value():
-            if not isinstance(given, str):
+        case ScalarParam():
+            if not isinstance(raw, str):
                 raise invalid_parameter()
-            return _cleaned(node.kind, given)
-        case Many():
-            if not isinstance(given, dict):
+            return _validate_scalar(node.kind, raw)
+        case ListParam():
+            if not isinstance(raw, dict):
                 raise invalid_parameter()
-            return [checked(node.of, one) for one in given.values()]
-        case Struct():
-            return _struct(node, given)
+            return [validate(node.of, item) for item in raw.values()]
+        case StructParam():
+            return _validate_struct(node, raw)
 
 
-def _struct(node: Struct, given: object) -> Tree:
-    if not isinstance(given, dict) or set(given) - set(node.members):
+def _validate_struct(node: StructParam, raw: object) -> Tree:
+    if not isinstance(raw, dict) or set(raw) - set(node.members):
         raise invalid_parameter()
-    if any(member.required and name not in given for name, member in node.members.items()):
+    if any(member.required and name not in raw for name, member in node.members.items()):
         raise invalid_parameter()
-    return {name: checked(node.members[name], value) for name, value in given.items()}
+    return {name: validate(node.members[name], value) for name, value in raw.items()}
 
 
-def _whole(text: str) -> int:
+def _parse_int(text: str) -> int:
     if not re.fullmatch(r"-?[0-9]+", text):
         raise invalid_parameter()
     return int(text)
 
 
-def _truth(text: str) -> int:
+def _parse_bool(text: str) -> int:
     if text not in ("0", "1"):
         raise invalid_parameter()
     return int(text)
 
 
-_SAME: Final[Mapping[str, Callable[[str], bool]]] = {
+_IS_CLEAN: Final[Mapping[str, Callable[[str], bool]]] = {
     "raw": lambda _: True,
     "trimmed": lambda text: text == text.strip(),
     "notags": lambda text: not _TAG.search(text) and not text.endswith("<"),
@@ -120,73 +120,73 @@ _SAME: Final[Mapping[str, Callable[[str], bool]]] = {
 }
 
 
-def _cleaned(kind: str, text: str) -> str | int:
-    if "\0" in text or any("\ud800" <= sign <= "\udfff" for sign in text):
+def _validate_scalar(kind: str, text: str) -> str | int:
+    if "\0" in text or any("\ud800" <= character <= "\udfff" for character in text):
         raise invalid_parameter()
     if kind == "int":
-        return _whole(text)
+        return _parse_int(text)
     if kind == "bool":
-        return _truth(text)
-    if not _SAME[kind](text):
+        return _parse_bool(text)
+    if not _IS_CLEAN[kind](text):
         raise invalid_parameter()
     return text
 
 
-_CUSTOM = Many(Struct({"type": Value("name", required=True), "value": Value("raw", required=True)}))
-_PREFERENCES = Many(Struct({"type": Value("raw", required=True), "value": Value("raw", required=True)}))
+_CUSTOM = ListParam(StructParam({"type": ScalarParam("name", required=True), "value": ScalarParam("raw", required=True)}))
+_PREFERENCES = ListParam(StructParam({"type": ScalarParam("raw", required=True), "value": ScalarParam("raw", required=True)}))
 _OPTIONAL: Final[Mapping[str, Node]] = {
-    **{name: Value("notags") for name in ("middlename", "alternatename", "city", "phone1", "phone2")},
-    **{name: Value("raw") for name in ("idnumber", "institution", "department", "address", "description", "timezone")},
-    "password": Value("raw"),
-    "auth": Value("auth"),
-    "country": Value("alpha"),
-    "lang": Value("lang"),
-    "mailformat": Value("int"),
+    **{name: ScalarParam("notags") for name in ("middlename", "alternatename", "city", "phone1", "phone2")},
+    **{name: ScalarParam("raw") for name in ("idnumber", "institution", "department", "address", "description", "timezone")},
+    "password": ScalarParam("raw"),
+    "auth": ScalarParam("auth"),
+    "country": ScalarParam("alpha"),
+    "lang": ScalarParam("lang"),
+    "mailformat": ScalarParam("int"),
     "customfields": _CUSTOM,
     "preferences": _PREFERENCES,
 }
 
-CREATE: Final = Struct(
+CREATE: Final = StructParam(
     {
-        "users": Many(
-            Struct(
+        "users": ListParam(
+            StructParam(
                 {
                     **_OPTIONAL,
-                    "username": Value("username", required=True),
-                    "firstname": Value("notags", required=True),
-                    "lastname": Value("notags", required=True),
-                    "email": Value("trimmed", required=True),
-                    "createpassword": Value("bool"),
+                    "username": ScalarParam("username", required=True),
+                    "firstname": ScalarParam("notags", required=True),
+                    "lastname": ScalarParam("notags", required=True),
+                    "email": ScalarParam("trimmed", required=True),
+                    "createpassword": ScalarParam("bool"),
                 }
             ),
             required=True,
         )
     }
 )
-UPDATE: Final = Struct(
+UPDATE: Final = StructParam(
     {
-        "users": Many(
-            Struct(
+        "users": ListParam(
+            StructParam(
                 {
                     **_OPTIONAL,
-                    "id": Value("int", required=True),
-                    "username": Value("username"),
-                    "firstname": Value("notags"),
-                    "lastname": Value("notags"),
-                    "email": Value("trimmed"),
-                    "suspended": Value("bool"),
+                    "id": ScalarParam("int", required=True),
+                    "username": ScalarParam("username"),
+                    "firstname": ScalarParam("notags"),
+                    "lastname": ScalarParam("notags"),
+                    "email": ScalarParam("trimmed"),
+                    "suspended": ScalarParam("bool"),
                 }
             ),
             required=True,
         )
     }
 )
-BY_FIELD: Final = Struct({"field": Value("alpha", required=True), "values": Many(Value("raw"), required=True)})
-SEARCH: Final = Struct(
+BY_FIELD: Final = StructParam({"field": ScalarParam("alpha", required=True), "values": ListParam(ScalarParam("raw"), required=True)})
+SEARCH: Final = StructParam(
     {
-        "criteria": Many(
-            Struct({"key": Value("alpha", required=True), "value": Value("raw", required=True)}), required=True
+        "criteria": ListParam(
+            StructParam({"key": ScalarParam("alpha", required=True), "value": ScalarParam("raw", required=True)}), required=True
         )
     }
 )
-NOTHING: Final = Struct({})
+NO_PARAMS: Final = StructParam({})

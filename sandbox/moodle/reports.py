@@ -16,11 +16,11 @@ from sandbox import database
 from sandbox.moodle import access
 from sandbox.moodle.access import Caller
 from sandbox.moodle.errors import invalid_parameter, no_record, report_refused
-from sandbox.moodle.params import Node, Struct, Value
-from sandbox.moodle.ratings import told
+from sandbox.moodle.params import Node, StructParam, ScalarParam
+from sandbox.moodle.ratings import format_user_date
 from shared.json_types import Json
 
-Work = Callable[[sqlite3.Connection, Caller, Json], Any]
+FunctionHandler = Callable[[sqlite3.Connection, Caller, Json], Any]
 
 TIME: Final = "completion:timecompleted"
 COLUMNS: Final = ("user:idnumber", "course:idnumber", TIME)
@@ -60,107 +60,107 @@ class Reports:
     ) -> int:
         """Add a report; ``audience``: whether the service account is among those who may see it."""
         with database.transaction(self._state) as db:
-            made = db.execute(
+            cursor = db.execute(
                 "insert into report (name, columns, filters, audience) values (?, ?, ?, ?)",
                 (name, json.dumps(list(columns)), json.dumps(list(filters)), audience),
             )
-            return int(made.lastrowid or 0)
+            return int(cursor.lastrowid or 0)
 
-    def change(self, report: int, filters: Sequence[str]) -> None:
+    def set_filters(self, report: int, filters: Sequence[str]) -> None:
         """Give a report other filters."""
         with database.transaction(self._state) as db:
             db.execute("update report set filters = ? where id = ?", (json.dumps(list(filters)), report))
 
 
-def _report(db: sqlite3.Connection, caller: Caller, report: int) -> sqlite3.Row:
+def _require_report(db: sqlite3.Connection, caller: Caller, report: int) -> sqlite3.Row:
     row: sqlite3.Row | None = db.execute("select * from report where id = ?", (report,)).fetchone()
     if row is None:
         raise no_record("reportbuilder_report")
-    if not caller.may(access.REPORT_VIEW) or not (row["audience"] or caller.admin):
+    if not caller.has_capability(access.REPORT_VIEW) or not (row["audience"] or caller.admin):
         raise report_refused()
     return row
 
 
-def _list(db: sqlite3.Connection, caller: Caller, asked: Json) -> Json:
-    del asked
-    rows = db.execute("select * from report order by id").fetchall() if caller.may(access.REPORT_VIEW) else []
-    seen = [{"id": row["id"], "name": row["name"]} for row in rows if row["audience"] or caller.admin]
-    return {"reports": seen, "warnings": []}
+def _list_reports(db: sqlite3.Connection, caller: Caller, args: Json) -> Json:
+    del args
+    rows = db.execute("select * from report order by id").fetchall() if caller.has_capability(access.REPORT_VIEW) else []
+    visible = [{"id": row["id"], "name": row["name"]} for row in rows if row["audience"] or caller.admin]
+    return {"reports": visible, "warnings": []}
 
 
-def _retrieve(db: sqlite3.Connection, caller: Caller, asked: Json) -> Json:
-    report = _report(db, caller, asked["reportid"])
-    rows = [row for row in db.execute(_ROWS).fetchall() if _passes(db, caller, report, row)]
-    random.Random(database.counter(db, "report")).shuffle(rows)  # noqa: S311 - rows of one second have no order
+def _retrieve_report(db: sqlite3.Connection, caller: Caller, args: Json) -> Json:
+    report = _require_report(db, caller, args["reportid"])
+    rows = [row for row in db.execute(_ROWS).fetchall() if _matches_filter(db, caller, report, row)]
+    random.Random(database.next_number(db, "report")).shuffle(rows)  # noqa: S311 - rows of one second have no order
     rows.sort(key=lambda row: row[TIME] or 0)
-    page, size = max(asked.get("page", 0), 0), asked.get("perpage", 10)
+    page, size = max(args.get("page", 0), 0), args.get("perpage", 10)
     shown = rows[page * size : (page + 1) * size] if size > 0 else rows if page == 0 else []
     columns = json.loads(report["columns"])
     return {
         "details": {"id": report["id"], "name": report["name"], "source": "core_course\\reportbuilder\\participants"},
         "data": {
             "headers": [name.partition(":")[2].title() for name in columns],
-            "rows": [{"columns": [_shown(row, name, caller) for name in columns]} for row in shown],
+            "rows": [{"columns": [_format_cell(row, name, caller) for name in columns]} for row in shown],
             "totalrowcount": len(rows),
         },
         "warnings": [],
     }
 
 
-def _shown(row: sqlite3.Row, name: str, caller: Caller) -> str:
+def _format_cell(row: sqlite3.Row, name: str, caller: Caller) -> str:
     value = row[name]
     if name == TIME:
-        return told(value, caller) if value else ""
+        return format_user_date(value, caller) if value else ""
     if name == "completion:completed":
         return "Yes" if value else "No"
     return value or ""
 
 
-def _passes(db: sqlite3.Connection, caller: Caller, report: sqlite3.Row, row: sqlite3.Row) -> bool:
+def _matches_filter(db: sqlite3.Connection, caller: Caller, report: sqlite3.Row, row: sqlite3.Row) -> bool:
     """Whether a row matches this caller's filter. Bounds are inclusive, 0 is open, and unknown filters are ignored."""
-    kept = db.execute(
+    stored = db.execute(
         "select said from report_filter where report = ? and user = ?", (report["id"], caller.id)
     ).fetchone()
-    said = json.loads(kept["said"]) if kept else {}
-    if TIME not in json.loads(report["filters"]) or said.get(f"{TIME}_operator") != RANGE:
+    values = json.loads(stored["said"]) if stored else {}
+    if TIME not in json.loads(report["filters"]) or values.get(f"{TIME}_operator") != RANGE:
         return True
-    first, last, moment = said.get(f"{TIME}_from", 0), said.get(f"{TIME}_to", 0), row[TIME]
-    return moment is not None and (not first or moment >= first) and (not last or moment <= last)
+    first, last, completed_at = values.get(f"{TIME}_from", 0), values.get(f"{TIME}_to", 0), row[TIME]
+    return completed_at is not None and (not first or completed_at >= first) and (not last or completed_at <= last)
 
 
-def _set_filters(db: sqlite3.Connection, caller: Caller, asked: Json) -> bool:
-    _report(db, caller, asked["reportid"])
+def _set_filters(db: sqlite3.Connection, caller: Caller, args: Json) -> bool:
+    _require_report(db, caller, args["reportid"])
     try:
-        said = json.loads(asked["values"])
+        values = json.loads(args["values"])
     except ValueError:
         raise invalid_parameter() from None
-    if not isinstance(said, dict):
+    if not isinstance(values, dict):
         raise invalid_parameter()
-    db.execute("insert or replace into report_filter values (?, ?, ?)", (asked["reportid"], caller.id, asked["values"]))
+    db.execute("insert or replace into report_filter values (?, ?, ?)", (args["reportid"], caller.id, args["values"]))
     return True
 
 
-def _reset(db: sqlite3.Connection, caller: Caller, asked: Json) -> bool:
-    _report(db, caller, asked["reportid"])
-    db.execute("delete from report_filter where report = ? and user = ?", (asked["reportid"], caller.id))
+def _reset_filters(db: sqlite3.Connection, caller: Caller, args: Json) -> bool:
+    _require_report(db, caller, args["reportid"])
+    db.execute("delete from report_filter where report = ? and user = ?", (args["reportid"], caller.id))
     return True
 
 
-_WHOLE: Final = Value("int", required=True)
+_REQUIRED_INT: Final = ScalarParam("int", required=True)
 
-FUNCTIONS: Final[dict[str, tuple[Node, Work]]] = {
-    "core_reportbuilder_list_reports": (Struct({"page": Value("int"), "perpage": Value("int")}), _list),
+FUNCTIONS: Final[dict[str, tuple[Node, FunctionHandler]]] = {
+    "core_reportbuilder_list_reports": (StructParam({"page": ScalarParam("int"), "perpage": ScalarParam("int")}), _list_reports),
     "core_reportbuilder_retrieve_report": (
-        Struct({"reportid": _WHOLE, "page": Value("int"), "perpage": Value("int")}),
-        _retrieve,
+        StructParam({"reportid": _REQUIRED_INT, "page": ScalarParam("int"), "perpage": ScalarParam("int")}),
+        _retrieve_report,
     ),
     "core_reportbuilder_set_filters": (
-        Struct({"reportid": _WHOLE, "parameters": Value("raw"), "values": Value("raw", required=True)}),
+        StructParam({"reportid": _REQUIRED_INT, "parameters": ScalarParam("raw"), "values": ScalarParam("raw", required=True)}),
         _set_filters,
     ),
     "core_reportbuilder_filters_reset": (
-        Struct({"reportid": _WHOLE, "parameters": Value("raw")}),
-        _reset,
+        StructParam({"reportid": _REQUIRED_INT, "parameters": ScalarParam("raw")}),
+        _reset_filters,
     ),
 }
 """The parameter schema and handler of each function."""

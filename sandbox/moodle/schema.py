@@ -37,7 +37,7 @@ create table if not exists session (user integer primary key);
 SCHEMA: Final = _ACCOUNTS + COMPETENCIES + COURSES + REPORTS
 
 
-def furnish(db: sqlite3.Connection) -> None:
+def seed_site(db: sqlite3.Connection) -> None:
     """Add a guest, an administrator and the service account to a new site. An existing site is unchanged."""
     if db.execute('select 1 from "user"').fetchone():
         return
@@ -45,5 +45,5 @@ def furnish(db: sqlite3.Connection) -> None:
         values = (name, name.title(), "Site", f"{name}@moodle.example", admin)
         db.execute('insert into "user" (username, firstname, lastname, email, admin) values (?, ?, ?, ?, ?)', values)
     db.execute("insert into token values (?, ?, 'valid')", (TOKEN, SERVICE_ACCOUNT))
-    db.executemany("insert into capability values (?, ?)", [(SERVICE_ACCOUNT, one) for one in CAPABILITIES])
-    db.executemany("insert into service values (?)", [(one,) for one in FUNCTIONS])
+    db.executemany("insert into capability values (?, ?)", [(SERVICE_ACCOUNT, capability) for capability in CAPABILITIES])
+    db.executemany("insert into service values (?)", [(function,) for function in FUNCTIONS])

@@ -15,23 +15,23 @@ from sandbox import database
 from sandbox.moodle import accounts as moodle_accounts
 from sandbox.moodle import fields, params, schema
 from sandbox.moodle import functions as moodle_functions
-from sandbox.moodle.access import authenticate, zone_of
+from sandbox.moodle.access import authenticate, resolve_timezone
 from sandbox.moodle.competencies import Competencies
 from sandbox.moodle.courses import Courses
-from sandbox.moodle.errors import MoodleError, database_away, maintenance, write_failed
+from sandbox.moodle.errors import MoodleError, database_unavailable, maintenance, write_failed
 from sandbox.moodle.params import Tree
 from sandbox.moodle.ratings import GRADE
 from sandbox.moodle.reports import Reports
 from sandbox.moodle.schema import SERVICE_ACCOUNT, TOKEN
 from shared.json_types import Json
 
-__all__ = ["SERVICE_ACCOUNT", "TOKEN", "Faults", "SandboxMoodle"]
+__all__ = ["SERVICE_ACCOUNT", "TOKEN", "InjectedFaults", "SandboxMoodle"]
 
 State = Literal["", "sitemaintenance", "maintenance-page", "services-off", "dbconnectionfailed", "busy"]
 
 
 @dataclass
-class Faults:
+class InjectedFaults:
     """Fault injection switches. Each counter decreases by one with every write call that it affects."""
 
     state: State = ""
@@ -70,37 +70,37 @@ class SandboxMoodle:
         self.competencies = Competencies(state)
         self.courses = Courses(state, clock)
         self.reports = Reports(state)
-        self.faults = Faults()
+        self.faults = InjectedFaults()
         self.calls: list[tuple[str, int]] = []
         """Name and number of variables of each call, for tests."""
-        database.create(state, schema.SCHEMA, {"zone": zone})
+        database.create_database(state, schema.SCHEMA, {"zone": zone})
         with database.transaction(state) as db:
-            schema.furnish(db)
+            schema.seed_site(db)
 
-    def call(self, token: str, given: Tree) -> Any:  # noqa: ANN401 - whatever a function returns
+    def call(self, token: str, form: Tree) -> Any:  # noqa: ANN401 - whatever a function returns
         """Run the call in ``form`` (``wsfunction`` and its parameters). Raises MoodleError."""
         if self.faults.state == "dbconnectionfailed":
-            raise database_away()
-        if self.faults.conflicts and given.get("wsfunction") == GRADE:
+            raise database_unavailable()
+        if self.faults.conflicts and form.get("wsfunction") == GRADE:
             self.faults.conflicts -= 1
             raise write_failed()
-        raced = self._rival(given)
+        raced = self._simulate_race(form)
         with database.transaction(self._state) as db:
             caller = replace(authenticate(db, token, self._zone), now=int(self.clock()))
             if self.faults.state == "sitemaintenance" and not caller.admin:
                 raise maintenance()
-            result = moodle_functions.serve(db, caller, given, raced=raced)
+            result = moodle_functions.call_function(db, caller, form, raced=raced)
         if isinstance(result, MoodleError):
             raise result
         return result
 
-    def _rival(self, given: Tree) -> bool:
+    def _simulate_race(self, form: Tree) -> bool:
         """Create an account as a concurrent call would, between our checks and our insert."""
-        if given.get("wsfunction") != "core_user_create_users" or not self.faults.rivals:
+        if form.get("wsfunction") != "core_user_create_users" or not self.faults.rivals:
             return False
         rival = self.faults.rivals.pop()
-        ours = params.checked(params.CREATE, {"users": given.get("users")})["users"][0]
-        self.add_account(**({name: ours[name] for name in moodle_accounts.LENGTHS if name in ours} | rival))
+        ours = params.validate(params.CREATE, {"users": form.get("users")})["users"][0]
+        self.add_account(**({name: ours[name] for name in moodle_accounts.MAX_LENGTHS if name in ours} | rival))
         return True
 
     # Administrator actions
@@ -109,9 +109,9 @@ class SandboxMoodle:
         """Create an account as an administrator would, and return its id."""
         with database.transaction(self._state) as db:
             names = ", ".join(values)
-            marks = ", ".join("?" * len(values))
-            made = db.execute(f'insert into "user" ({names}) values ({marks})', tuple(values.values()))  # noqa: S608
-            return int(made.lastrowid or 0)
+            placeholders = ", ".join("?" * len(values))
+            cursor = db.execute(f'insert into "user" ({names}) values ({placeholders})', tuple(values.values()))  # noqa: S608
+            return int(cursor.lastrowid or 0)
 
     def change(self, user: int, **values: str | int) -> None:
         """Change an account as an administrator would: any column."""
@@ -139,22 +139,22 @@ class SandboxMoodle:
     ) -> None:
         """Add a custom profile field; ``options`` are a menu's, ``years`` the range of a date."""
         with database.transaction(self._state) as db:
-            place = db.execute("select count(*) from field").fetchone()[0]
-            row = (shortname, shortname.title(), datatype, json.dumps(list(options)), *years, visible, place)
+            position = db.execute("select count(*) from field").fetchone()[0]
+            row = (shortname, shortname.title(), datatype, json.dumps(list(options)), *years, visible, position)
             db.execute("insert or replace into field values (?, ?, ?, ?, ?, ?, ?, ?)", row)
 
     def allow(self, *capabilities: str) -> None:
         """Give the service account these capabilities and no other."""
         with database.transaction(self._state) as db:
             db.execute("delete from capability where user = ?", (SERVICE_ACCOUNT,))
-            given = [(SERVICE_ACCOUNT, one) for one in set(capabilities)]
-            db.executemany("insert into capability values (?, ?)", given)
+            rows = [(SERVICE_ACCOUNT, capability) for capability in set(capabilities)]
+            db.executemany("insert into capability values (?, ?)", rows)
 
     def offer(self, *functions: str) -> None:
         """Let the service offer these functions and no other."""
         with database.transaction(self._state) as db:
             db.execute("delete from service")
-            db.executemany("insert into service values (?)", [(one,) for one in functions])
+            db.executemany("insert into service values (?)", [(function,) for function in functions])
 
     def expire_token(self) -> None:
         """Let the token run out."""
@@ -177,9 +177,9 @@ class SandboxMoodle:
         """Return all accounts that are not deleted, in order of id, each with ``fields`` as they are stored."""
         with database.transaction(self._state) as db:
             rows = db.execute('select * from "user" where not deleted order by id').fetchall()
-            zone = zone_of("99", self._zone)
+            zone = resolve_timezone("99", self._zone)
             return [
-                {**dict(row), "fields": {one["shortname"]: one["value"] for one in shown}}
+                {**dict(row), "fields": {value["shortname"]: value["value"] for value in values}}
                 for row in rows
-                for shown in [fields.shown(db, row["id"], zone, everything=True)]
+                for values in [fields.list_values(db, row["id"], zone, everything=True)]
             ]

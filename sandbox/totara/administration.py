@@ -12,11 +12,11 @@ from zoneinfo import ZoneInfo
 from sandbox import database
 from sandbox.totara import state
 from sandbox.totara.state import FieldType, TotaraSettings
-from shared.files import put_file
+from shared.files import write_atomically
 from shared.json_types import Json
 
 # The site's built-in accounts.
-OWN: Final = ("guest", "admin", "apiservice")
+BUILT_IN_USERS: Final = ("guest", "admin", "apiservice")
 
 _LEVELS: Final = {"info": "Info", "warn": "Warning", "error": "Error"}
 
@@ -30,9 +30,9 @@ class TotaraSite:
         self.settings = settings or TotaraSettings()
         self._path = path
         self._clock = clock
-        database.create(path, state.SCHEMA, {"product": "Totara 17.3"})
+        database.create_database(path, state.SCHEMA, {"product": "Totara 17.3"})
         with database.transaction(path) as db:
-            for number, username in enumerate(OWN, start=1):
+            for number, username in enumerate(BUILT_IN_USERS, start=1):
                 db.execute(
                     "insert or ignore into user (id, username, firstname, lastname) values (?, ?, ?, ?)",
                     (number, username, username.capitalize(), "Account"),
@@ -73,8 +73,8 @@ class TotaraSite:
     def users(self) -> list[Json]:
         """Return all users but the site's own, with their profile fields under ``fields``."""
         with database.transaction(self._path) as db:
-            rows = [row for row in state.find(db, "user") if row["id"] > len(OWN)]
-            return [dict(row) | {"fields": state.fields_of(db, row["id"])} for row in rows]
+            rows = [row for row in state.find(db, "user") if row["id"] > len(BUILT_IN_USERS)]
+            return [dict(row) | {"fields": state.get_profile_fields(db, row["id"])} for row in rows]
 
     def user(self, idnumber: str) -> Json | None:
         """Return the user with this idnumber, None where there is none."""
@@ -82,17 +82,17 @@ class TotaraSite:
 
     def jobs(self, idnumber: str | None = None) -> list[Json]:
         """Return job assignments, of one user or of all, with keys in place of ids."""
-        found = self._rows(
+        jobs = self._rows(
             "select job.*, user.idnumber as account, o.idnumber as organisation_key, p.idnumber as position_key, "
             "m.idnumber as manager_job, mu.idnumber as manager from job join user on user.id = job.userid "
             "left join item o on o.id = job.organisation left join item p on p.id = job.position "
             "left join job m on m.id = job.managerjaid left join user mu on mu.id = m.userid order by job.id"
         )
-        return [job for job in found if idnumber in (None, job["account"])]
+        return [job for job in jobs if idnumber in (None, job["account"])]
 
     def items(self, kind: str) -> list[Json]:
         """Return organisations or positions."""
-        return [one for one in self._rows("select * from item order by id") if one["kind"] == kind]
+        return [item for item in self._rows("select * from item order by id") if item["kind"] == kind]
 
     def write_log_report(self, path: Path) -> None:
         """Write the HR Import log as Report Builder exports it to the file system."""
@@ -100,10 +100,10 @@ class TotaraSite:
         writer = csv.writer(text)
         writer.writerow(["ID", "Time", "Element", "Log type", "Action", "Info", "Run ID"])
         for line in self.log():
-            moment = datetime.fromtimestamp(line["time"], ZoneInfo(self.settings.zone))
+            logged_at = datetime.fromtimestamp(line["time"], ZoneInfo(self.settings.zone))
             shown = line | {"logtype": _LEVELS[line["logtype"]]}
-            writer.writerow([line["id"], moment.strftime("%d %b %Y %H:%M:%S"), *list(shown.values())[2:]])
-        put_file(path, text.getvalue().encode())
+            writer.writerow([line["id"], logged_at.strftime("%d %b %Y %H:%M:%S"), *list(shown.values())[2:]])
+        write_atomically(path, text.getvalue().encode())
 
     def _rows(self, query: str) -> list[Json]:
         with database.transaction(self._path) as db:

@@ -33,8 +33,8 @@ Resolver = Callable[..., Any]
 # Totara omits unknown fields, where standard GraphQL would refuse the document.
 RULES: Final = tuple(rule for rule in specified_rules if rule is not FieldsOnCorrectTypeRule)
 
-BARE: Final = build_schema(SDL)
-SCHEMA: Final = build_schema(SDL + PLUGIN.read_text("utf-8")) if PLUGIN.exists() else BARE
+SCHEMA_WITHOUT_PLUGIN: Final = build_schema(SDL)
+SCHEMA: Final = build_schema(SDL + PLUGIN.read_text("utf-8")) if PLUGIN.exists() else SCHEMA_WITHOUT_PLUGIN
 """With ESR Bridge's plugin."""
 
 
@@ -43,7 +43,7 @@ class RefusedError(Exception):
 
 
 @dataclass(slots=True)
-class Meter:
+class ComplexityMeter:
     """Points used by a request."""
 
     limit: int
@@ -56,7 +56,7 @@ class Meter:
             raise GraphQLError(f"Query complexity exceeded maximum allowed complexity of {self.limit}.")
 
 
-class Engine:
+class GraphQlEngine:
     """Executes documents against resolvers by the name of their root field."""
 
     def __init__(self, settings: TotaraSettings, resolvers: Mapping[str, Resolver]) -> None:
@@ -64,31 +64,31 @@ class Engine:
         self._resolvers = resolvers
         self._lock = threading.Lock()
 
-    def run(self, request: object, meter: Meter) -> Json:
+    def run(self, request: object, meter: ComplexityMeter) -> Json:
         """Return the response to one document, adding its points to ``meter``."""
         if not isinstance(request, dict) or not isinstance(request.get("query"), str):
             return self.failure("Invalid request, request cannot be empty")
         name = request.get("operationName")
         if name and not (name[:1].isalpha() and name == name.lower() and name.replace("_", "a").isalnum()):
             return self.failure("Invalid request, validation of operationName failed")
-        schema = SCHEMA if self._settings.plugin else BARE
-        document, faults = _checked(schema, request["query"])
+        schema = SCHEMA if self._settings.plugin else SCHEMA_WITHOUT_PLUGIN
+        document, errors = _parse_and_validate(schema, request["query"])
         if document is None:
-            return self._refused(faults)
+            return self._error_response(errors)
         with self._lock:
             result = execute_sync(
                 schema, document, context_value=meter, variable_values=request.get("variables") or {},
                 field_resolver=self._resolve,
             )  # fmt: skip
         if result.errors:
-            return self._refused(result.errors)
-        return {"data": _without(result.data, self._settings.shortened_output) or []}  # PHP's empty object
+            return self._error_response(result.errors)
+        return {"data": _omit_fields(result.data, self._settings.shortened_output) or []}  # PHP's empty object
 
     def failure(self, text: str) -> Json:
         """Return the response of a call that failed as a whole."""
-        return self._envelope([self._shape(GraphQLError("Internal server error"), text)])
+        return self._envelope([self._format_error(GraphQLError("Internal server error"), text)])
 
-    def _resolve(self, source: Any, info: GraphQLResolveInfo[Meter], **arguments: Any) -> Any:  # noqa: ANN401
+    def _resolve(self, source: Any, info: GraphQLResolveInfo[ComplexityMeter], **arguments: Any) -> Any:  # noqa: ANN401
         kind = info.parent_type.name
         meter = info.context
         if kind in ROOT_POINTS:
@@ -98,13 +98,13 @@ class Engine:
             meter.charge(1)
         return default_field_resolver(source, info, **arguments)
 
-    def _refused(self, errors: list[GraphQLError]) -> Json:
-        return self._envelope([self._shape(error, None) for error in errors])
+    def _error_response(self, errors: list[GraphQLError]) -> Json:
+        return self._envelope([self._format_error(error, None) for error in errors])
 
     def _envelope(self, errors: list[Json]) -> Json:
         return {"errors": errors, "error": errors[0]["message"]}
 
-    def _shape(self, error: GraphQLError, detail: str | None) -> Json:
+    def _format_error(self, error: GraphQLError, detail: str | None) -> Json:
         cause = error.original_error
         if detail is None and cause is not None and not isinstance(cause, GraphQLError):
             detail = str(cause) if isinstance(cause, RefusedError) else type(cause).__name__
@@ -114,7 +114,7 @@ class Engine:
         if error.path:
             shape["path"] = error.path
         if error.locations:
-            shape["locations"] = [place.formatted for place in error.locations]
+            shape["locations"] = [location.formatted for location in error.locations]
         if internal and self._settings.error_level != "none":
             shape["debugMessage"] = detail
         if self._settings.error_level == "developer":
@@ -122,7 +122,7 @@ class Engine:
         return shape
 
 
-def _checked(schema: GraphQLSchema, query: str) -> tuple[DocumentNode | None, list[GraphQLError]]:
+def _parse_and_validate(schema: GraphQLSchema, query: str) -> tuple[DocumentNode | None, list[GraphQLError]]:
     """Return the parsed document, or its errors."""
     try:
         document = parse(query)
@@ -130,14 +130,14 @@ def _checked(schema: GraphQLSchema, query: str) -> tuple[DocumentNode | None, li
         return None, [error]
     if validate(schema, document, [NoSchemaIntrospectionCustomRule]):
         return None, [GraphQLError("GraphQL introspection is not enabled.")]
-    faults = validate(schema, document, RULES)
-    return (None, faults) if faults else (document, [])
+    errors = validate(schema, document, RULES)
+    return (None, errors) if errors else (document, [])
 
 
-def _without(data: Any, names: frozenset[str]) -> Any:  # noqa: ANN401
+def _omit_fields(data: Any, names: frozenset[str]) -> Any:  # noqa: ANN401
     """Return a response without the fields that this version lacks."""
     if isinstance(data, list):
-        return [_without(one, names) for one in data]
+        return [_omit_fields(item, names) for item in data]
     if isinstance(data, dict):
-        return {name: _without(value, names) for name, value in data.items() if name not in names}
+        return {name: _omit_fields(value, names) for name, value in data.items() if name not in names}
     return data

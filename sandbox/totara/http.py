@@ -14,26 +14,26 @@ from fastapi.responses import JSONResponse
 
 from sandbox.totara.site import SandboxTotara
 
-TOKEN: Final = "/totara/oauth2/token.php"  # noqa: S105 - a path
-API: Final = "/api/graphql.php"
+TOKEN_PATH: Final = "/totara/oauth2/token.php"  # noqa: S105 - a path
+API_PATH: Final = "/api/graphql.php"
 
 
 def create_app(site: SandboxTotara) -> FastAPI:
     """Return the web application of one site."""
     app = FastAPI(title="Sandbox Totara", docs_url=None, redoc_url=None)
 
-    @app.api_route(TOKEN, methods=["GET", "POST"])
+    @app.api_route(TOKEN_PATH, methods=["GET", "POST"])
     async def token(request: Request) -> Response:
         if site.settings.out:
-            return _away()
-        form = _form(request, await request.body())
-        answer = site.token(form.get("client_id", ""), form.get("client_secret", ""), form.get("grant_type", ""))
-        return Response(json.dumps(answer), media_type="text/html")
+            return _unavailable_response()
+        form = _parse_form(request, await request.body())
+        result = site.token(form.get("client_id", ""), form.get("client_secret", ""), form.get("grant_type", ""))
+        return Response(json.dumps(result), media_type="text/html")
 
-    @app.api_route(API, methods=["GET", "POST"])
+    @app.api_route(API_PATH, methods=["GET", "POST"])
     async def api(request: Request) -> Response:
         if site.settings.out:
-            return _away()
+            return _unavailable_response()
         if request.method != "POST":
             return JSONResponse({"message": "Invalid webapi request, only POST method is allowed"}, 400)
         body = await request.body()
@@ -41,11 +41,11 @@ def create_app(site: SandboxTotara) -> FastAPI:
             return refusal
         if not site.admit():
             return Response("Too many requests", 429)
-        answer = site.call(request.headers.get("authorization", ""), _json(body))
+        result = site.call(request.headers.get("authorization", ""), _parse_json(body))
         if site.settings.lose_replies and b"mutation" in body:
             site.settings.lose_replies -= 1
             return Response("Gateway Timeout", 504)  # as a proxy in front of the site answers for it
-        return JSONResponse(answer)
+        return JSONResponse(result)
 
     return app
 
@@ -61,11 +61,11 @@ def _refuse_at_gateway(site: SandboxTotara, body: bytes) -> Response | None:
     return None
 
 
-def _away() -> Response:
+def _unavailable_response() -> Response:
     return Response("Service Unavailable", 503)
 
 
-def _form(request: Request, body: bytes) -> dict[str, str]:
+def _parse_form(request: Request, body: bytes) -> dict[str, str]:
     """Return a form's fields. Credentials may come as Basic authorization instead; a JSON body is no form."""
     form = {name: values[-1] for name, values in parse_qs(body.decode(errors="replace")).items()}
     scheme, _, text = request.headers.get("authorization", "").partition(" ")
@@ -78,7 +78,7 @@ def _form(request: Request, body: bytes) -> dict[str, str]:
     return form
 
 
-def _json(body: bytes) -> Any:  # noqa: ANN401
+def _parse_json(body: bytes) -> Any:  # noqa: ANN401
     try:
         return json.loads(body)
     except ValueError:

@@ -17,7 +17,7 @@ from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
 from sandbox.totara.certifications import upload
 from sandbox.totara.certifications.file import UploadSettings
-from sandbox.totara.certifications.rules import METHODS, UnusableSettingsError, recertified
+from sandbox.totara.certifications.rules import METHODS, UnusableSettingsError, calculate_renewal
 from sandbox.totara.engine import RefusedError
 from sandbox.totara.state import TotaraSettings
 from shared.json_types import Json
@@ -46,30 +46,30 @@ class SandboxPlugin:
         self._settings = settings
         self._now = now
         self._token = uuid.uuid4().hex
-        self._told: dict[Key, tuple[int, Json]] = {}
+        self._reported: dict[Key, tuple[int, Json]] = {}
         self._sequence = 0
 
     @property
     def resolvers(self) -> Mapping[str, Callable[..., Any]]:
         """The resolver of each field in the schema."""
         return {
-            f"{NAME}_site": self._allowed(self._site),
-            f"{NAME}_certifications": self._allowed(self._certifications),
-            f"{NAME}_accounts": self._allowed(self._accounts),
-            f"{NAME}_standings": self._allowed(self._standings),
-            f"{NAME}_record_completions": self._allowed(self._rows(self._record)),
-            f"{NAME}_withdraw_completions": self._allowed(self._rows(self._withdraw)),
-            f"{NAME}_add_evidence": self._allowed(self._rows(self._add_evidence)),
-            f"{NAME}_withdraw_evidence": self._allowed(self._rows(self._withdraw_evidence)),
+            f"{NAME}_site": self._require_permission(self._site),
+            f"{NAME}_certifications": self._require_permission(self._certifications),
+            f"{NAME}_accounts": self._require_permission(self._accounts),
+            f"{NAME}_standings": self._require_permission(self._standings),
+            f"{NAME}_record_completions": self._require_permission(self._for_each_row(self._record_completion)),
+            f"{NAME}_withdraw_completions": self._require_permission(self._for_each_row(self._withdraw_completion)),
+            f"{NAME}_add_evidence": self._require_permission(self._for_each_row(self._add_evidence)),
+            f"{NAME}_withdraw_evidence": self._require_permission(self._for_each_row(self._withdraw_evidence)),
         }
 
-    def _allowed(self, work: Callable[..., Json]) -> Callable[..., Json]:
-        def answer(**given: Json) -> Json:
+    def _require_permission(self, handler: Callable[..., Json]) -> Callable[..., Json]:
+        def resolve(**arguments: Json) -> Json:
             if self._settings.plugin_refused:
                 raise RefusedError(REFUSED)
-            return work(**given)
+            return handler(**arguments)
 
-        return answer
+        return resolve
 
     def _site(self) -> Json:
         zone = self._settings.zone
@@ -93,36 +93,36 @@ class SandboxPlugin:
         }
 
     def _accounts(self, input: Json) -> Json:  # noqa: A002 - the name in the schema
-        emails = {one.lower() for one in input.get("emails") or []}
-        names = {one.lower() for one in input.get("usernames") or []}
-        wanted = {one["shortname"]: {_plain(value) for value in one["values"]} for one in input.get("fields") or []}
+        emails = {item.lower() for item in input.get("emails") or []}
+        names = {item.lower() for item in input.get("usernames") or []}
+        field_values = {item["shortname"]: {_normalise(value) for value in item["values"]} for item in input.get("fields") or []}
         items = []
         with database.transaction(self._path) as db:
-            kinds = {name: one["datatype"] for name, one in state.definitions(db).items()}
+            kinds = {name: item["datatype"] for name, item in state.get_field_definitions(db).items()}
             for row in state.find(db, "user", deleted=0):
-                fields = state.fields_of(db, row["id"])
+                fields = state.get_profile_fields(db, row["id"])
                 if (
                     row["idnumber"] in (input.get("idnumbers") or [])
                     or str(row["id"]) in (input.get("ids") or [])
                     or row["email"].lower() in emails
                     or row["username"].lower() in names
-                    or any(_plain(fields.get(name, "")) in values for name, values in wanted.items())
+                    or any(_normalise(fields.get(name, "")) in values for name, values in field_values.items())
                 ):
                     shown = {name: row[name] for name in ("idnumber", "username", "email", "firstname", "lastname")}
                     shown |= {"middlename": row["middlename"], "auth": row["auth"], "id": str(row["id"])}
                     shown |= {"suspended": bool(row["suspended"]), "hr_import": bool(row["totarasync"])}
-                    told = [{"shortname": key, "data": data, "data_type": kinds[key]} for key, data in fields.items()]
-                    items.append(shown | {"fields": told})
+                    field_list = [{"shortname": key, "data": data, "data_type": kinds[key]} for key, data in fields.items()]
+                    items.append(shown | {"fields": field_list})
         return {"items": items}
 
     def _standings(self, input: Json) -> Json:  # noqa: A002
         token, _, number = (input.get("cursor") or "").partition(".")
         known = token == self._token and number.isdigit()
         after = int(number) if known else 0
-        self._compare()
-        rows = sorted(self._told.values(), key=lambda one: one[0])
+        self._detect_changes()
+        rows = sorted(self._reported.values(), key=lambda entry: entry[0])
         prefix, limit = input.get("prefix") or "", input.get("limit") or 2000
-        rest = [one for one in rows if one[0] > after and one[1]["user"].startswith(prefix)]
+        rest = [entry for entry in rows if entry[0] > after and entry[1]["user"].startswith(prefix)]
         page = rest[:limit]
         last = page[-1][0] if page else after
         return {
@@ -132,86 +132,86 @@ class SandboxPlugin:
             "restarted": bool(token) and not known,
         }
 
-    def _compare(self) -> None:
+    def _detect_changes(self) -> None:
         with database.transaction(self._path) as db:
             now = dict(self._current(db))
             earlier = dict(self._history(db))
         for key, row in {**now, **earlier}.items():
-            if key not in self._told or self._told[key][1] != row:
-                self._tell(key, row)
-        for key, (_, row) in list(self._told.items()):
+            if key not in self._reported or self._reported[key][1] != row:
+                self._report_change(key, row)
+        for key, (_, row) in list(self._reported.items()):
             if key not in now and row["status"] not in ("history", "gone"):
-                self._tell(key, row | {"status": "gone", "completed_at": "", "expires_on": "", "window_opens_on": ""})
+                self._report_change(key, row | {"status": "gone", "completed_at": "", "expires_on": "", "window_opens_on": ""})
 
-    def _tell(self, key: Key, row: Json) -> None:
+    def _report_change(self, key: Key, row: Json) -> None:
         self._sequence += 1
-        self._told[key] = (self._sequence, row)
+        self._reported[key] = (self._sequence, row)
 
     def _current(self, db: sqlite3.Connection) -> Iterator[tuple[Key, Json]]:
-        for row in db.execute(_STANDING.format("certif_completion")):
+        for row in db.execute(_SELECT_STATUS.format("certif_completion")):
             key = (row["user"], row["certification"], 0)
-            yield key, self._row(row, _STATUS[row["state"]], row["opens"])
+            yield key, self._format_row(row, _STATUS[row["state"]], row["opens"])
 
     def _history(self, db: sqlite3.Connection) -> Iterator[tuple[Key, Json]]:
-        for row in db.execute(_STANDING.format("certif_history")):
-            yield (row["user"], row["certification"], row["completed"]), self._row(row, "history", 0)
+        for row in db.execute(_SELECT_STATUS.format("certif_history")):
+            yield (row["user"], row["certification"], row["completed"]), self._format_row(row, "history", 0)
 
-    def _row(self, row: sqlite3.Row, status: str, opens: int) -> Json:
+    def _format_row(self, row: sqlite3.Row, status: str, opens: int) -> Json:
         return {
             "user": row["user"],
             "certification": row["certification"],
             "status": status,
-            "completed_at": self._at(row["completed"]).isoformat() if row["completed"] else "",
-            "expires_on": self._day(row["expires"]),
-            "window_opens_on": self._day(opens),
+            "completed_at": self._to_local(row["completed"]).isoformat() if row["completed"] else "",
+            "expires_on": self._format_day(row["expires"]),
+            "window_opens_on": self._format_day(opens),
         }
 
-    def _rows(self, work: Callable[[sqlite3.Connection, sqlite3.Row, Json], Json]) -> Callable[..., Json]:
+    def _for_each_row(self, handler: Callable[[sqlite3.Connection, sqlite3.Row, Json], Json]) -> Callable[..., Json]:
         """Wrap a handler to process each input row separately. A row with an unknown user is refused."""
 
-        def answer(input: Json) -> Json:  # noqa: A002
+        def resolve(input: Json) -> Json:  # noqa: A002
             outcomes = []
             with database.transaction(self._path) as db:
                 for row in input["rows"]:
                     users = state.find(db, "user", idnumber=row["user"], deleted=0)
                     outcomes.append(
-                        work(db, users[0], row) if len(users) == 1 else _outcome("refused", "unknown-account")
+                        handler(db, users[0], row) if len(users) == 1 else _outcome("refused", "unknown-account")
                     )
             return {"outcomes": outcomes}
 
-        return answer
+        return resolve
 
-    def _record(self, db: sqlite3.Connection, user: sqlite3.Row, row: Json) -> Json:
-        found = state.find(db, "certif", idnumber=row["certification"])
-        if not found:
+    def _record_completion(self, db: sqlite3.Connection, user: sqlite3.Row, row: Json) -> Json:
+        certifications = state.find(db, "certif", idnumber=row["certification"])
+        if not certifications:
             return _outcome("refused", "certification-unknown")
-        at = self._midnight(row["completed_on"])
-        if not at or at > self._now():
-            return _outcome("refused", "date-in-future" if at else "date-invalid")
-        key = (user["id"], found[0]["id"])
-        held = certs.record(db, *key)
-        if self._earlier(db, key, at) or (held.dated and self._day(held.completed) == row["completed_on"]):
-            return _outcome("held", expires=self._day(held.expires))
-        due = held.due if held.state == certs.EXPIRED else 0
-        if code := "" if held.dated and held.completed > at else self._harm(db, key[1], held, at):
+        completed_at = self._midnight(row["completed_on"])
+        if not completed_at or completed_at > self._now():
+            return _outcome("refused", "date-in-future" if completed_at else "date-invalid")
+        key = (user["id"], certifications[0]["id"])
+        current = certs.get_record(db, *key)
+        if self._find_history(db, key, completed_at) or (current.has_dates and self._format_day(current.completed) == row["completed_on"]):
+            return _outcome("held", expires=self._format_day(current.expires))
+        due = current.due if current.state == certs.EXPIRED else 0
+        if code := "" if current.has_dates and current.completed > completed_at else self._check_certifiable(db, key[1], current, completed_at):
             return _outcome("refused", code)
-        self._import(db, user["username"], found[0]["idnumber"], row["completed_on"], self._day(due))
-        now = certs.record(db, *key)
-        if self._day(now.completed) == row["completed_on"]:
-            return _outcome("certified", expires=self._day(now.expires))
+        self._import(db, user["username"], certifications[0]["idnumber"], row["completed_on"], self._format_day(due))
+        now = certs.get_record(db, *key)
+        if self._format_day(now.completed) == row["completed_on"]:
+            return _outcome("certified", expires=self._format_day(now.expires))
         return _outcome("history")
 
-    def _harm(self, db: sqlite3.Connection, certifid: int, held: certs.Record, at: int) -> str:
+    def _check_certifiable(self, db: sqlite3.Connection, certifid: int, current: certs.CertificationRecord, completed_at: int) -> str:
         """Return the reason code if certifying on this date would do harm; otherwise an empty string."""
-        terms = certs.terms(db, certifid, self._settings.zone)
-        due = held.due if held.state == certs.EXPIRED else 0
+        terms = certs.get_terms(db, certifid, self._settings.zone)
+        due = current.due if current.state == certs.EXPIRED else 0
         try:
-            expires, opens = recertified(terms, at, held.baseline if held.dated else 0, due)
+            expires, opens = calculate_renewal(terms, completed_at, current.baseline if current.has_dates else 0, due)
         except UnusableSettingsError:
             return "certification-unusable"
         if expires <= self._now():
             return "run-out"
-        return "window-passed" if held.dated and opens <= self._now() else ""
+        return "window-passed" if current.has_dates and opens <= self._now() else ""
 
     def _import(self, db: sqlite3.Connection, username: str, idnumber: str, day: str, due: str, name: str = "") -> None:
         now = self._now()
@@ -221,40 +221,40 @@ class SandboxPlugin:
         state.insert(db, "cert_import", stored | {"completiondate": day, "duedate": due, "timecreated": now})
         upload.run(db, now, UploadSettings(action=1, create_evidence=bool(name)), self._settings.zone, now)
 
-    def _earlier(self, db: sqlite3.Connection, key: tuple[int, int], at: int) -> list[sqlite3.Row]:
+    def _find_history(self, db: sqlite3.Connection, key: tuple[int, int], completed_at: int) -> list[sqlite3.Row]:
         rows = state.find(db, "certif_history", userid=key[0], certifid=key[1], unassigned=0)
-        return [row for row in rows if self._day(row["completed"]) == self._day(at)]
+        return [row for row in rows if self._format_day(row["completed"]) == self._format_day(completed_at)]
 
-    def _withdraw(self, db: sqlite3.Connection, user: sqlite3.Row, row: Json) -> Json:
-        found = state.find(db, "certif", idnumber=row["certification"])
-        if not found:
+    def _withdraw_completion(self, db: sqlite3.Connection, user: sqlite3.Row, row: Json) -> Json:
+        certifications = state.find(db, "certif", idnumber=row["certification"])
+        if not certifications:
             return _outcome("refused", "certification-unknown")
-        key = (user["id"], found[0]["id"])
-        earlier = self._earlier(db, key, self._midnight(row["completed_on"]))
-        for one in earlier:
-            db.execute("delete from certif_history where id = ?", (one["id"],))
-        held = certs.record(db, *key)
-        if not (held.dated and self._day(held.completed) == row["completed_on"]):
+        key = (user["id"], certifications[0]["id"])
+        earlier = self._find_history(db, key, self._midnight(row["completed_on"]))
+        for item in earlier:
+            db.execute("delete from certif_history where id = ?", (item["id"],))
+        current = certs.get_record(db, *key)
+        if not (current.has_dates and self._format_day(current.completed) == row["completed_on"]):
             return _outcome("withdrawn" if earlier else "absent")
         others = [
-            one
-            for one in state.find(db, "certif_history", userid=key[0], certifid=key[1], unassigned=0)
-            if one["expires"] > self._now()
+            item
+            for item in state.find(db, "certif_history", userid=key[0], certifid=key[1], unassigned=0)
+            if item["expires"] > self._now()
         ]
-        new = certs.Record()
+        new = certs.CertificationRecord()
         if others:
-            last = max(others, key=lambda one: one["completed"])
+            last = max(others, key=lambda item: item["completed"])
             db.execute("delete from certif_history where id = ?", (last["id"],))
             ends = last["expires"]
-            new = certs.Record(certs.CERTIFIED, last["completed"], last["opens"], ends, ends, ends)
+            new = certs.CertificationRecord(certs.CERTIFIED, last["completed"], last["opens"], ends, ends, ends)
         certs.put_record(db, *key, new, self._now())
         return _outcome("withdrawn")
 
     def _add_evidence(self, db: sqlite3.Connection, user: sqlite3.Row, row: Json) -> Json:
         until = f" (until {row['expires_on']})" if row.get("expires_on") else ""
         name, idnumber = f"{row['name']}{until}", f"ESR-{row['reference']}"
-        held = state.find(db, "cert_evidence", userid=user["id"], idnumber=idnumber)
-        if any(name in one["name"] for one in held):
+        current = state.find(db, "cert_evidence", userid=user["id"], idnumber=idnumber)
+        if any(name in item["name"] for item in current):
             return _outcome("held")
         self._withdraw_evidence(db, user, row)
         self._import(db, user["username"], idnumber, row["completed_on"], "", name)
@@ -262,9 +262,9 @@ class SandboxPlugin:
 
     def _withdraw_evidence(self, db: sqlite3.Connection, user: sqlite3.Row, row: Json) -> Json:
         idnumber = f"ESR-{row['reference']}"
-        held = state.find(db, "cert_evidence", userid=user["id"], idnumber=idnumber)
+        current = state.find(db, "cert_evidence", userid=user["id"], idnumber=idnumber)
         db.execute("delete from cert_evidence where userid = ? and idnumber = ?", (user["id"], idnumber))
-        return _outcome("withdrawn" if held else "absent")
+        return _outcome("withdrawn" if current else "absent")
 
     def _midnight(self, day: str) -> int:
         try:
@@ -272,22 +272,22 @@ class SandboxPlugin:
         except ValueError:
             return 0
 
-    def _at(self, seconds: int) -> datetime:
+    def _to_local(self, seconds: int) -> datetime:
         return datetime.fromtimestamp(seconds, ZoneInfo(self._settings.zone))
 
-    def _day(self, seconds: int) -> str:
-        return self._at(seconds).date().isoformat() if seconds else ""
+    def _format_day(self, seconds: int) -> str:
+        return self._to_local(seconds).date().isoformat() if seconds else ""
 
 
 def _outcome(outcome: str, code: str = "", expires: str = "") -> Json:
     return {"outcome": outcome, "code": code, "expires_on": expires}
 
 
-def _plain(value: str) -> str:
+def _normalise(value: str) -> str:
     return value.replace(" ", "").lower()
 
 
-_STANDING: Final = (
+_SELECT_STATUS: Final = (
     "select t.*, u.idnumber as user, c.idnumber as certification from {} t join user u on u.id = t.userid "
     "and u.deleted = 0 and u.idnumber <> '' join certif c on c.id = t.certifid and c.idnumber <> '' order by t.id"
 )

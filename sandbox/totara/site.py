@@ -14,7 +14,7 @@ from typing import Final
 from sandbox import database
 from sandbox.totara import jobs, users
 from sandbox.totara.certifications.life import TotaraCertifications
-from sandbox.totara.engine import Engine, Meter, RefusedError
+from sandbox.totara.engine import GraphQlEngine, ComplexityMeter, RefusedError
 from sandbox.totara.hr_import import task as totara_import
 from sandbox.totara.plugin import SandboxPlugin
 from sandbox.totara.state import TotaraSettings
@@ -33,20 +33,20 @@ class SandboxTotara(TotaraCertifications):
         super().__init__(path, settings, clock=clock)
         self.prepare_certifications()
         self._tokens: set[str] = set()
-        self._spent: deque[tuple[float, int]] = deque()
+        self._points_spent: deque[tuple[float, int]] = deque()
         self._lock = threading.Lock()
         plugin = SandboxPlugin(path, self.settings, self._now)
-        self._engine = Engine(
+        self._engine = GraphQlEngine(
             self.settings,
             {
                 **plugin.resolvers,
                 "totara_webapi_status": lambda: {"status": "ok", "timestamp": int(clock())},
-                "core_user_users": self._listed,
-                "core_user_create_user": self._created,
-                "core_user_update_user": self._changed,
-                "totara_job_create_job_assignment": self._job_created,
-                "totara_job_update_job_assignment": self._job_changed,
-                "totara_job_delete_job_assignment": self._job_removed,
+                "core_user_users": self._list_users,
+                "core_user_create_user": self._create_user,
+                "core_user_update_user": self._update_user,
+                "totara_job_create_job_assignment": self._create_job,
+                "totara_job_update_job_assignment": self._update_job,
+                "totara_job_delete_job_assignment": self._delete_job,
             },
         )
 
@@ -54,14 +54,14 @@ class SandboxTotara(TotaraCertifications):
 
     def token(self, client_id: str, client_secret: str, grant: str) -> Json:
         """Return the token endpoint's response. A suspended service account still gets a token."""
-        known = (client_id, client_secret) == (self.settings.client_id, self.settings.client_secret)
+        is_known_client = (client_id, client_secret) == (self.settings.client_id, self.settings.client_secret)
         if grant != "client_credentials":
             return {"error": "unsupported_grant_type", "error_description": "The grant type is not supported"}
-        if not known or self.settings.client_disabled:
+        if not is_known_client or self.settings.client_disabled:
             return {"error": "invalid_client", "error_description": "Client authentication failed"}
-        made = secrets.token_urlsafe(24)
-        self._tokens.add(made)
-        return {"token_type": "Bearer", "expires_in": 86400, "access_token": made}
+        access_token = secrets.token_urlsafe(24)
+        self._tokens.add(access_token)
+        return {"token_type": "Bearer", "expires_in": 86400, "access_token": access_token}
 
     def revoke_tokens(self) -> None:
         """Invalidate every token issued so far."""
@@ -71,9 +71,9 @@ class SandboxTotara(TotaraCertifications):
         """Whether the rate limit has points left for this minute. An admitted request may exceed them."""
         with self._lock:
             now = self._clock()
-            while self._spent and now - self._spent[0][0] >= 60:
-                self._spent.popleft()
-            return sum(points for _, points in self._spent) < self.settings.points_per_minute
+            while self._points_spent and now - self._points_spent[0][0] >= 60:
+                self._points_spent.popleft()
+            return sum(points for _, points in self._points_spent) < self.settings.points_per_minute
 
     def call(self, authorization: str, body: object) -> Json | list[Json]:
         """Execute one document, or each document of a list independently."""
@@ -85,47 +85,47 @@ class SandboxTotara(TotaraCertifications):
         if self.settings.service_suspended:
             return self._engine.failure("API user is invalid.")
         if isinstance(body, list):
-            return [self._metered(one) for one in body]
-        return self._metered(body)
+            return [self._execute_metered(document) for document in body]
+        return self._execute_metered(body)
 
-    def _metered(self, body: object) -> Json:
-        meter = Meter(self.settings.points_per_request)
-        answer = self._engine.run(body, meter)
+    def _execute_metered(self, body: object) -> Json:
+        meter = ComplexityMeter(self.settings.points_per_request)
+        response = self._engine.run(body, meter)
         with self._lock:
-            self._spent.append((self._clock(), meter.used))
-        return answer
+            self._points_spent.append((self._clock(), meter.used))
+        return response
 
-    def _listed(self, query: Json | None = None) -> Json:
+    def _list_users(self, query: Json | None = None) -> Json:
         with database.transaction(self._path) as db:
-            return users.listed(db, self.settings, query)
+            return users.list_users(db, self.settings, query)
 
-    def _created(self, input: Json) -> Json:  # noqa: A002 - the name in Totara's schema
+    def _create_user(self, input: Json) -> Json:  # noqa: A002 - the name in Totara's schema
         with database.transaction(self._path) as db:
-            row = users.created(db, self.settings, input, self._now())
-            shown = users.shown(db, self.settings, row)
+            row = users.create_user(db, self.settings, input, self._now())
+            payload = users.serialise_user(db, self.settings, row)
             if self.settings.write_errors and self.settings.write_errors % 2:
                 db.execute("delete from user where id = ?", (row["id"],))
         if self.settings.write_errors:
             self.settings.write_errors -= 1
             raise RefusedError("Error writing to database")
-        return {"user": shown}
+        return {"user": payload}
 
-    def _changed(self, target_user: Json, input: Json) -> Json:  # noqa: A002
+    def _update_user(self, target_user: Json, input: Json) -> Json:  # noqa: A002
         with database.transaction(self._path) as db:
-            row = users.changed(db, self.settings, target_user, input, self._now())
-            return {"user": users.shown(db, self.settings, row)}
+            row = users.update_user(db, self.settings, target_user, input, self._now())
+            return {"user": users.serialise_user(db, self.settings, row)}
 
-    def _job_created(self, input: Json) -> Json:  # noqa: A002
+    def _create_job(self, input: Json) -> Json:  # noqa: A002
         with database.transaction(self._path) as db:
-            return jobs.created(db, self.settings, input)
+            return jobs.create_job(db, self.settings, input)
 
-    def _job_changed(self, target_job: Json, input: Json) -> Json:  # noqa: A002
+    def _update_job(self, target_job: Json, input: Json) -> Json:  # noqa: A002
         with database.transaction(self._path) as db:
-            return jobs.changed(db, self.settings, target_job, input)
+            return jobs.update_job(db, self.settings, target_job, input)
 
-    def _job_removed(self, target_job: Json) -> Json:
+    def _delete_job(self, target_job: Json) -> Json:
         with database.transaction(self._path) as db:
-            return jobs.removed(db, self.settings, target_job)
+            return jobs.delete_job(db, self.settings, target_job)
 
     # HR Import
 

@@ -103,8 +103,8 @@ class TotaraSettings:
 def insert(db: sqlite3.Connection, table: str, values: Row) -> int:
     """Add a row and return its id."""
     names = ", ".join(values)
-    marks = ", ".join("?" * len(values))
-    cursor = db.execute(f"insert into {table} ({names}) values ({marks})", tuple(values.values()))  # noqa: S608
+    placeholders = ", ".join("?" * len(values))
+    cursor = db.execute(f"insert into {table} ({names}) values ({placeholders})", tuple(values.values()))  # noqa: S608
     return int(cursor.lastrowid or 0)
 
 
@@ -115,13 +115,13 @@ def update(db: sqlite3.Connection, table: str, key: int, values: Row) -> None:
         db.execute(f"update {table} set {names} where id = ?", (*values.values(), key))  # noqa: S608
 
 
-def find(db: sqlite3.Connection, table: str, **wanted: str | int) -> list[sqlite3.Row]:
+def find(db: sqlite3.Connection, table: str, **filters: str | int) -> list[sqlite3.Row]:
     """Return rows of a table by values of columns, compared exactly, in id order."""
-    condition = " and ".join(f"{name} = ?" for name in wanted) or "1"
-    return db.execute(f"select * from {table} where {condition} order by id", tuple(wanted.values())).fetchall()  # noqa: S608
+    condition = " and ".join(f"{name} = ?" for name in filters) or "1"
+    return db.execute(f"select * from {table} where {condition} order by id", tuple(filters.values())).fetchall()  # noqa: S608
 
 
-def fields_of(db: sqlite3.Connection, userid: int) -> dict[str, str]:
+def get_profile_fields(db: sqlite3.Connection, userid: int) -> dict[str, str]:
     """Return a user's profile fields as stored: dates in seconds since 1970."""
     rows = db.execute("select shortname, data from user_field where userid = ? order by shortname", (userid,))
     return {row["shortname"]: row["data"] for row in rows}
@@ -143,12 +143,12 @@ def define_field(
     )
 
 
-def definitions(db: sqlite3.Connection) -> dict[str, sqlite3.Row]:
+def get_field_definitions(db: sqlite3.Connection) -> dict[str, sqlite3.Row]:
     """Return the site's profile fields by short name."""
     return {row["shortname"]: row for row in db.execute("select * from field")}
 
 
-def field_taken(db: sqlite3.Connection, shortname: str, data: str, userid: int) -> bool:
+def is_field_value_taken(db: sqlite3.Connection, shortname: str, data: str, userid: int) -> bool:
     """Whether another user has this value in a profile field."""
     return bool(
         db.execute(
@@ -157,7 +157,7 @@ def field_taken(db: sqlite3.Connection, shortname: str, data: str, userid: int) 
     )
 
 
-def options_of(definition: sqlite3.Row) -> list[str]:
+def get_menu_options(definition: sqlite3.Row) -> list[str]:
     """Return a menu field's options."""
-    offered: list[str] = json.loads(definition["options"])
-    return offered
+    options: list[str] = json.loads(definition["options"])
+    return options

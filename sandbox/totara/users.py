@@ -13,8 +13,8 @@ from sandbox.totara.engine import RefusedError
 from sandbox.totara.state import AUTHS, USER_COLUMNS, USER_LIMITS, TotaraSettings
 from shared.json_types import Json
 
-NOBODY: Final = "There was a problem finding a single user record match or you do not have sufficient capabilities."
-SORTS: Final = ("id", "firstname", "lastname", "username", "timemodified")
+USER_NOT_FOUND: Final = "There was a problem finding a single user record match or you do not have sufficient capabilities."
+SORT_COLUMNS: Final = ("id", "firstname", "lastname", "username", "timemodified")
 UNIQUE: Final = (
     ("username", "Username already exists"),
     ("idnumber", "Idnumber already exists"),
@@ -22,58 +22,58 @@ UNIQUE: Final = (
 )
 
 
-def listed(db: sqlite3.Connection, settings: TotaraSettings, query: Json | None) -> Json:
+def list_users(db: sqlite3.Connection, settings: TotaraSettings, query: Json | None) -> Json:
     """Return a page of users. The next page skips any user who shares this page's last sort value."""
     pagination = (query or {}).get("pagination") or {}
     sort = (query or {}).get("sort") or [{"column": "id", "direction": "ASC"}]
     if len(sort) > 1:
         raise RefusedError("Sorting by more than one column is not currently supported.")
-    column, down = sort[0]["column"], sort[0].get("direction") == "DESC"
-    if column not in SORTS:
+    column, descending = sort[0]["column"], sort[0].get("direction") == "DESC"
+    if column not in SORT_COLUMNS:
         raise RefusedError("Coding error detected, it must be fixed by a programmer: invalid sort column")
     limit = pagination.get("limit") or 20
-    seen = db.execute(
+    visible = db.execute(
         f"select * from user where deleted = 0 and (? = 0 or username = 'apiservice') "  # noqa: S608 - checked above
-        f"order by {column} {'desc' if down else 'asc'}",
+        f"order by {column} {'desc' if descending else 'asc'}",
         (int(settings.users_hidden),),
     ).fetchall()
-    rest = seen
+    remaining = visible
     if pagination.get("cursor"):
         last = json.loads(base64.b64decode(pagination["cursor"]))["columns"][column]
-        rest = [row for row in seen if (row[column] < last if down else row[column] > last)]
-    page = rest[:limit]
+        remaining = [row for row in visible if (row[column] < last if descending else row[column] > last)]
+    page = remaining[:limit]
     cursor = ""
-    if len(rest) > limit:
-        held = {"limit": limit, "columns": {column: page[-1][column]}}
-        cursor = base64.b64encode(json.dumps(held).encode()).decode()
-    return {"items": [shown(db, settings, row) for row in page], "total": len(seen), "next_cursor": cursor}
+    if len(remaining) > limit:
+        cursor_state = {"limit": limit, "columns": {column: page[-1][column]}}
+        cursor = base64.b64encode(json.dumps(cursor_state).encode()).decode()
+    return {"items": [serialise_user(db, settings, row) for row in page], "total": len(visible), "next_cursor": cursor}
 
 
-def shown(db: sqlite3.Connection, settings: TotaraSettings, row: sqlite3.Row) -> Json:
+def serialise_user(db: sqlite3.Connection, settings: TotaraSettings, row: sqlite3.Row) -> Json:
     """Serialise a user for a response. E-mail addresses are hidden by default."""
-    kinds = {name: one["datatype"] for name, one in state.definitions(db).items()}
+    kinds = {name: item["datatype"] for name, item in state.get_field_definitions(db).items()}
     user: Json = {name: row[name] for name in ("idnumber", "username", "firstname", "lastname", "middlename")}
     user |= {"id": str(row["id"]), "fullname": f"{row['firstname']} {row['lastname']}"}
     user |= {"email": row["email"] if settings.emails_shown else None, "department": row["department"]}
     user |= {"suspended": bool(row["suspended"]), "timezone": row["timezone"]}
     user["custom_fields"] = [
         {"shortname": name, "data": data, "data_format": None, "data_type": kinds[name].upper()}
-        for name, data in state.fields_of(db, row["id"]).items()
+        for name, data in state.get_profile_fields(db, row["id"]).items()
     ]
     user["job_assignments"] = [dict(job) | {"id": str(job["id"])} for job in state.find(db, "job", userid=row["id"])]
     return user
 
 
-def referred(db: sqlite3.Connection, settings: TotaraSettings, reference: Json | None) -> sqlite3.Row:
+def resolve_user(db: sqlite3.Connection, settings: TotaraSettings, reference: Json | None) -> sqlite3.Row:
     """Return the one user that a reference matches on all its fields. Every failure has the same message."""
-    wanted = {name: value for name, value in (reference or {}).items() if value not in (None, "")}
-    found = state.find(db, "user", deleted=0, **wanted) if wanted else []
-    if len(found) != 1 or (settings.users_hidden and found[0]["username"] != "apiservice"):
-        raise RefusedError(NOBODY)
-    return found[0]
+    filters = {name: value for name, value in (reference or {}).items() if value not in (None, "")}
+    matches = state.find(db, "user", deleted=0, **filters) if filters else []
+    if len(matches) != 1 or (settings.users_hidden and matches[0]["username"] != "apiservice"):
+        raise RefusedError(USER_NOT_FOUND)
+    return matches[0]
 
 
-def created(db: sqlite3.Connection, settings: TotaraSettings, values: Json, now: int) -> sqlite3.Row:
+def create_user(db: sqlite3.Connection, settings: TotaraSettings, values: Json, now: int) -> sqlite3.Row:
     """Create a user, or refuse."""
     if values.get("password") and values.get("generate_password"):
         raise RefusedError("You cannot set password and generate password at the same time.")
@@ -81,26 +81,26 @@ def created(db: sqlite3.Connection, settings: TotaraSettings, values: Json, now:
         raise RefusedError(
             "Coding error detected, it must be fixed by a programmer: Required parameter - password not being passed"
         )
-    _check(db, values, 0)
+    _validate(db, values, 0)
     columns = {name: values[name] for name in USER_COLUMNS if values.get(name) is not None}
     userid = state.insert(db, "user", columns | {"timemodified": now})
     _store_fields(db, settings, userid, values)
     return state.find(db, "user", id=userid)[0]
 
 
-def changed(db: sqlite3.Connection, settings: TotaraSettings, target: Json, values: Json, now: int) -> sqlite3.Row:
+def update_user(db: sqlite3.Connection, settings: TotaraSettings, target: Json, values: Json, now: int) -> sqlite3.Row:
     """Update a user, or raise RefusedError. Null values are left unchanged."""
-    row = referred(db, settings, target)
+    row = resolve_user(db, settings, target)
     if values.get("suspended") and row["username"] == "apiservice":
         raise RefusedError("A service account user is not allowed to suspend itself when making a request.")
-    _check(db, values, row["id"])
+    _validate(db, values, row["id"])
     columns: Json = {name: values[name] for name in USER_COLUMNS if values.get(name) is not None}
     state.update(db, "user", row["id"], columns | ({"timemodified": now} if values else {}))
     _store_fields(db, settings, row["id"], values)
     return state.find(db, "user", id=row["id"])[0]
 
 
-def _check(db: sqlite3.Connection, values: Json, userid: int) -> None:
+def _validate(db: sqlite3.Connection, values: Json, userid: int) -> None:
     username = values.get("username")
     if username is not None and username != username.lower():
         raise RefusedError("The username must be in lower case")
@@ -110,7 +110,7 @@ def _check(db: sqlite3.Connection, values: Json, userid: int) -> None:
             raise RefusedError(f"Field {value} should be less than {limit} characters")
     for name, text in UNIQUE:  # users deleted in part are among them
         value = values.get(name)
-        if value and any(one["id"] != userid for one in state.find(db, "user", **{name: value})):
+        if value and any(item["id"] != userid for item in state.find(db, "user", **{name: value})):
             raise RefusedError(f"{text}: {value}")
     auth = values.get("auth")
     if auth is not None and auth not in AUTHS:
@@ -120,18 +120,18 @@ def _check(db: sqlite3.Connection, values: Json, userid: int) -> None:
 
 
 def _store_fields(db: sqlite3.Connection, settings: TotaraSettings, userid: int, values: Json) -> None:
-    known = state.definitions(db)
-    for one in values.get("custom_fields") or []:
-        name = one["shortname"]
-        if name not in known:
+    field_definitions = state.get_field_definitions(db)
+    for item in values.get("custom_fields") or []:
+        name = item["shortname"]
+        if name not in field_definitions:
             raise RefusedError("The custom field does not exist.")
-        if one.get("delete"):
-            if name not in state.fields_of(db, userid):
+        if item.get("delete"):
+            if name not in state.get_profile_fields(db, userid):
                 raise RefusedError("Can not delete the custom field value, as the value has not been set")
             state.put_field(db, userid, name, None)
             continue
-        data = _STORED[known[name]["datatype"]](settings, name, one.get("data") or "", known[name])
-        if known[name]["forceunique"] and state.field_taken(db, name, data, userid):
+        data = _FIELD_CONVERTERS[field_definitions[name]["datatype"]](settings, name, item.get("data") or "", field_definitions[name])
+        if field_definitions[name]["forceunique"] and state.is_field_value_taken(db, name, data, userid):
             raise RefusedError(f"Custom field errors: \n{name}: This value has already been used.\n")
         state.put_field(db, userid, name, data)
 
@@ -162,7 +162,7 @@ def _text(_: TotaraSettings, __: str, data: str, ___: sqlite3.Row) -> str:
     return data
 
 
-_STORED: Final[dict[str, Callable[[TotaraSettings, str, str, sqlite3.Row], str]]] = {
+_FIELD_CONVERTERS: Final[dict[str, Callable[[TotaraSettings, str, str, sqlite3.Row], str]]] = {
     "date": _date,
     "menu": _menu,
     "checkbox": _checkbox,

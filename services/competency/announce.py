@@ -2,26 +2,26 @@
 
 from typing import Any
 
-from services.competency.domain import IGNORED, PARKED, Decision
+from services.competency.domain import IGNORED_OUTCOMES, PARKED_OUTCOMES, Decision
 from services.competency.store import PersonKey
 from shared import events
 from shared.accounting import Fate
-from shared.db.unit import Unit
+from shared.db.unit import UnitOfWork
 from shared.events import Cause
 
-_ON_ITS_WAY = ("certification", "evidence")
+_LMS_BOUND_VERDICTS = ("certification", "evidence")
 
 
-def fate_of(decision: Decision) -> Fate | None:
+def line_outcome(decision: Decision) -> Fate | None:
     """Return the outcome that a decision gives its line, or None if the line is simply applied."""
-    return PARKED.get(decision.verdict) or IGNORED.get(decision.verdict)
+    return PARKED_OUTCOMES.get(decision.verdict) or IGNORED_OUTCOMES.get(decision.verdict)
 
 
-def announce(
-    unit: Unit,
+def publish_decision(
+    uow: UnitOfWork,
     key: PersonKey,
     decision: Decision | None,
-    before: Decision | None,
+    previous: Decision | None,
     revision: int,
     cause: Cause,
     withdraws: bool = False,
@@ -30,48 +30,48 @@ def announce(
 
     ``withdraws`` is whether the trust removes from the LMS any achievement that ESR deletes.
     """
-    event = _event(key, decision, before, revision, cause, withdraws)
+    event = _build_event(key, decision, previous, revision, cause, withdraws)
     if event is not None:
-        subject = decision or before
-        unit.emit(event, key[1], *(subject.identity if subject else ()), revision)
+        subject = decision or previous
+        uow.emit(event, key[1], *(subject.identity if subject else ()), revision)
 
 
-def _event(
-    key: PersonKey, decision: Decision | None, before: Decision | None, revision: int, cause: Cause, withdraws: bool
+def _build_event(
+    key: PersonKey, decision: Decision | None, previous: Decision | None, revision: int, cause: Cause, withdraws: bool
 ) -> events.Event | None:
     vpd = key[0]
     if decision is None or decision.verdict == "requirement":
-        return _gone(key, before, revision, cause, withdraws) if before is not None else None
+        return _build_withdrawal_event(key, previous, revision, cause, withdraws) if previous is not None else None
     if decision.verdict == "mirror":
-        return _mirrored(key, decision, revision, cause)
+        return _build_mirror_event(key, decision, revision, cause)
     if decision.verdict == "to_esr":
-        return _completed(key, decision, revision)
+        return _build_completion_event(key, decision, revision)
     if decision.verdict == "unmapped":
         missing = Cause("lms", decision.version.file, decision.version.file_no)
         return events.MappingMissing(vpd=vpd, cause=missing, kind="certification", name=decision.certification)
-    return _achieved(key, decision, revision, cause) if decision.verdict in _ON_ITS_WAY else None
+    return _build_achievement_event(key, decision, revision, cause) if decision.verdict in _LMS_BOUND_VERDICTS else None
 
 
-def _gone(
-    key: PersonKey, before: Decision, revision: int, cause: Cause, withdraws: bool
+def _build_withdrawal_event(
+    key: PersonKey, previous: Decision, revision: int, cause: Cause, withdraws: bool
 ) -> events.CertificationWithdrawn | events.CompetenceWithdrawn | events.CompetenceMirrored | None:
     """Return the event that withdraws an earlier decision from ESR or the LMS."""
     vpd, person_id = key
-    if before.verdict == "to_esr":
+    if previous.verdict == "to_esr":
         return events.CertificationWithdrawn(
-            vpd=vpd, cause=cause, person_id=person_id, key=before.key, revision=revision,
+            vpd=vpd, cause=cause, person_id=person_id, key=previous.key, revision=revision,
             reason="the LMS has taken the completion back",
         )  # fmt: skip
-    if before.verdict == "mirror":
-        return _mirrored(key, before, revision, cause, ended=True)
-    if before.verdict not in _ON_ITS_WAY:
+    if previous.verdict == "mirror":
+        return _build_mirror_event(key, previous, revision, cause, ended=True)
+    if previous.verdict not in _LMS_BOUND_VERDICTS:
         return None
     return events.CompetenceWithdrawn(
-        vpd=vpd, cause=cause, person_id=person_id, key=before.key, revision=revision, withdraw=withdraws
+        vpd=vpd, cause=cause, person_id=person_id, key=previous.key, revision=revision, withdraw=withdraws
     )
 
 
-def _mirrored(
+def _build_mirror_event(
     key: PersonKey, decision: Decision, revision: int, cause: Cause, *, ended: bool = False
 ) -> events.CompetenceMirrored:
     return events.CompetenceMirrored(
@@ -80,8 +80,8 @@ def _mirrored(
     )  # fmt: skip
 
 
-def _achieved(key: PersonKey, decision: Decision, revision: int, cause: Cause) -> events.AchievementEvent:
-    said: dict[str, Any] = {
+def _build_achievement_event(key: PersonKey, decision: Decision, revision: int, cause: Cause) -> events.AchievementEvent:
+    fields: dict[str, Any] = {
         "vpd": key[0],
         "cause": cause,
         "person_id": key[1],
@@ -93,11 +93,11 @@ def _achieved(key: PersonKey, decision: Decision, revision: int, cause: Cause) -
         "reason": decision.reason,
     }
     if decision.verdict == "certification":
-        return events.CompetenceAchieved(**said, certification=decision.certification, due_on=decision.due_on)
-    return events.EvidenceRecorded(**said)
+        return events.CompetenceAchieved(**fields, certification=decision.certification, due_on=decision.due_on)
+    return events.EvidenceRecorded(**fields)
 
 
-def _completed(key: PersonKey, decision: Decision, revision: int) -> events.CertificationCompleted:
+def _build_completion_event(key: PersonKey, decision: Decision, revision: int) -> events.CertificationCompleted:
     version = decision.version
     return events.CertificationCompleted(
         vpd=key[0],

@@ -12,57 +12,57 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared import events
 
-Said = events.CompletionAnswer | events.ConfirmationOverdue
+ConfirmationEvent = events.CompletionAnswer | events.ConfirmationOverdue
 
 
-def among(heard: Iterable[events.Event]) -> list[Said]:
+def filter_confirmations(received: Iterable[events.Event]) -> list[ConfirmationEvent]:
     """Return the events that report an item's status in ESR."""
-    return [one for one in heard if isinstance(one, events.CompletionAnswer | events.ConfirmationOverdue)]
+    return [event for event in received if isinstance(event, events.CompletionAnswer | events.ConfirmationOverdue)]
 
 
-async def note(connection: AsyncConnection, said: Sequence[Said], moment: datetime) -> None:
+async def save_confirmations(connection: AsyncConnection, confirmations: Sequence[ConfirmationEvent], now: datetime) -> None:
     """Store confirmations. The highest revision wins in any order of arrival, and any reply replaces overdue."""
-    newest: dict[tuple[str, str, int, str], Said] = {}
-    for one in said:
-        identity = (one.vpd, one.sent_file, one.position, one.reference)
-        if identity not in newest or _revision(newest[identity]) <= _revision(one):
-            newest[identity] = one
+    newest: dict[tuple[str, str, int, str], ConfirmationEvent] = {}
+    for event in confirmations:
+        identity = (event.vpd, event.sent_file, event.position, event.reference)
+        if identity not in newest or _revision(newest[identity]) <= _revision(event):
+            newest[identity] = event
     if newest:
-        await connection.execute(_NOTE, _columns([newest[key] for key in sorted(newest)], moment))
+        await connection.execute(_UPSERT_CONFIRMATIONS, _columns([newest[key] for key in sorted(newest)], now))
 
 
-def _revision(one: Said) -> int:
-    return one.revision if isinstance(one, events.CompletionAnswer) else 0
+def _revision(event: ConfirmationEvent) -> int:
+    return event.revision if isinstance(event, events.CompletionAnswer) else 0
 
 
-def _state(one: Said) -> str:
-    if isinstance(one, events.ConfirmationOverdue):
+def _state(event: ConfirmationEvent) -> str:
+    if isinstance(event, events.ConfirmationOverdue):
         return "overdue"
-    return "confirmed" if isinstance(one, events.CompletionConfirmed) else "rejected"
+    return "confirmed" if isinstance(event, events.CompletionConfirmed) else "rejected"
 
 
-def _columns(said: Iterable[Said], moment: datetime) -> dict[str, object]:
-    ordered = list(said)
+def _columns(confirmations: Iterable[ConfirmationEvent], now: datetime) -> dict[str, object]:
+    ordered = list(confirmations)
     return {
-        "vpd": [one.vpd for one in ordered],
-        "person_id": [one.person_id for one in ordered],
-        "key": [one.key for one in ordered],
-        "sent_file": [one.sent_file for one in ordered],
-        "position": [one.position for one in ordered],
-        "reference": [one.reference for one in ordered],
-        "change": [one.change for one in ordered],
-        "state": [_state(one) for one in ordered],
-        "code": [one.code if isinstance(one, events.CompletionAnswer) else "" for one in ordered],
+        "vpd": [event.vpd for event in ordered],
+        "person_id": [event.person_id for event in ordered],
+        "key": [event.key for event in ordered],
+        "sent_file": [event.sent_file for event in ordered],
+        "position": [event.position for event in ordered],
+        "reference": [event.reference for event in ordered],
+        "change": [event.change for event in ordered],
+        "state": [_state(event) for event in ordered],
+        "code": [event.code if isinstance(event, events.CompletionAnswer) else "" for event in ordered],
         **{
-            name: [getattr(one, name) if isinstance(one, events.CompletionConfirmed) else "" for one in ordered]
+            name: [getattr(event, name) if isinstance(event, events.CompletionConfirmed) else "" for event in ordered]
             for name in ("esr_record_id", "competence_id", "achieved_on", "expires_on")
         },
-        "revision": [_revision(one) for one in ordered],
-        "heard_at": moment,
+        "revision": [_revision(event) for event in ordered],
+        "heard_at": now,
     }
 
 
-_NOTE: Final = text("""
+_UPSERT_CONFIRMATIONS: Final = text("""
 WITH noted AS (
     INSERT INTO competency.answers AS held (vpd, person_id, key, sent_file, position, reference, change, state, code,
         esr_record_id, competence_id, achieved_on, expires_on, revision, heard_at)

@@ -5,25 +5,25 @@ from fastapi import APIRouter
 from services.competency import queue, store, views
 from services.competency.comparison import store as comparisons
 from services.competency.mappings import versions
-from services.competency.mappings.desk import MappingDesk
-from shared.config.mappings import MappingSet, from_json
+from services.competency.mappings.desk import MappingCommands
+from shared.config.mappings import MappingSet, mappings_from_json
 from shared.contracts import competency, mappings
 from shared.contracts.base import Counts, Reason
-from shared.db.engine import Reader
+from shared.db.engine import TrustReader
 from shared.json_types import Json
 from shared.service.routing import Vpd, handle
 
 
-def make_router(reader: Reader, desk: MappingDesk) -> APIRouter:
+def make_router(reader: TrustReader, commands: MappingCommands) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["competency"])
     _add_decisions(router, reader)
-    _add_mappings(router, reader, desk)
-    _add_draft(router, desk)
+    _add_mappings(router, reader, commands)
+    _add_draft(router, commands)
     return router
 
 
-def _add_decisions(router: APIRouter, reader: Reader) -> None:
+def _add_decisions(router: APIRouter, reader: TrustReader) -> None:
     @handle(router, competency.COUNT_DECISIONS)
     async def count_decisions(vpd: Vpd) -> Counts:
         """Count achievements and completions by verdict."""
@@ -34,94 +34,94 @@ def _add_decisions(router: APIRouter, reader: Reader) -> None:
     async def list_decisions(vpd: Vpd, person_id: str) -> list[Json]:
         """List the decisions on a person's training, with their reasons."""
         async with reader.trust(vpd) as connection:
-            return await views.explain(connection, vpd, person_id)
+            return await views.list_decisions(connection, vpd, person_id)
 
     @handle(router, competency.GET_COMPARISON)
     async def get_comparison(vpd: Vpd, query: competency.SampleQuery) -> Json:
         """Show where ESR's latest full file differs from what ESR confirmed; see docs/confirmations.md."""
         async with reader.trust(vpd) as connection:
-            return await comparisons.listing(connection, vpd, query.limit)
+            return await comparisons.latest_comparison(connection, vpd, query.limit)
 
     @handle(router, competency.LIST_PARKED)
     async def list_parked(vpd: Vpd) -> list[Json]:
         """List the records that are waiting for their person or competence."""
         async with reader.trust(vpd) as connection:
-            return await store.parked(connection, vpd)
+            return await store.list_parked(connection, vpd)
 
 
-def _add_mappings(router: APIRouter, reader: Reader, desk: MappingDesk) -> None:
+def _add_mappings(router: APIRouter, reader: TrustReader, commands: MappingCommands) -> None:
     @handle(router, mappings.GET_MAPPINGS)
     async def get_mappings(vpd: Vpd) -> Json:
         """Show the active mappings, the scheduled version and the draft."""
-        return await desk.show(vpd)
+        return await commands.show(vpd)
 
     @handle(router, mappings.GET_VERSION, responses={200: {"model": MappingSet}})
     async def get_version(vpd: Vpd, number: int) -> Json:
         """Show the content of a version, as described in docs/mapping.md."""
-        return await desk.version(vpd, number)
+        return await commands.get_version(vpd, number)
 
     @handle(router, mappings.LIST_HISTORY)
     async def list_history(vpd: Vpd) -> list[Json]:
         """List the changes to the mappings, newest first."""
         async with reader.trust(vpd) as connection:
-            return await versions.history(connection, vpd)
+            return await versions.list_history(connection, vpd)
 
     @handle(router, mappings.LIST_UNMAPPED)
     async def list_unmapped(vpd: Vpd) -> list[Json]:
         """List the training that no mapping covers, most frequent first."""
         async with reader.trust(vpd) as connection:
-            return await queue.missing(connection, vpd)
+            return await queue.list_unmapped(connection, vpd)
 
     @handle(router, mappings.LIST_WARNINGS)
     async def list_warnings(vpd: Vpd, query: competency.SampleQuery) -> Json:
         """List where ESR and the LMS reach different dates. The codes are in docs/renewal.md."""
         async with reader.trust(vpd) as connection:
-            return await views.warnings(connection, vpd, query.limit)
+            return await views.list_warnings(connection, vpd, query.limit)
 
     @handle(router, mappings.LIST_CERTIFICATIONS)
     async def list_certifications(vpd: Vpd) -> list[Json]:
         """List the certifications that the LMS reports, with their renewal and what is mapped to each."""
-        return await desk.certifications(vpd)
+        return await commands.list_certifications(vpd)
 
     @handle(router, mappings.GET_PROPOSAL)
     async def get_proposal(vpd: Vpd) -> Json:
         """Propose a certification for each unmapped competence, and list all that can be chosen."""
-        return await desk.proposal(vpd)
+        return await commands.get_proposal(vpd)
 
     @handle(router, mappings.LIST_DEFINITIONS)
     async def list_definitions(vpd: Vpd) -> list[Json]:
         """List ESR's competences, with subject and level for those of the CSTF."""
         async with reader.trust(vpd) as connection:
-            return await views.definitions(connection, vpd)
+            return await views.list_definitions(connection, vpd)
 
 
-def _add_draft(router: APIRouter, desk: MappingDesk) -> None:
+def _add_draft(router: APIRouter, commands: MappingCommands) -> None:
     @handle(router, mappings.SAVE_DRAFT)
     async def save_draft(vpd: Vpd, body: mappings.DraftRequest) -> Json:
         """Start a draft, or replace its content."""
-        return await desk.draft(vpd, from_json(body.content), body.who, body.why)
+        return await commands.save_draft(vpd, mappings_from_json(body.content), body.who, body.why)
 
     @handle(router, mappings.DISCARD_DRAFT)
     async def discard_draft(vpd: Vpd, body: Reason) -> Json:
         """Discard the draft."""
-        return await desk.discard(vpd, body.who, body.why)
+        return await commands.discard(vpd, body.who, body.why)
 
     @handle(router, mappings.CHECK_DRAFT)
     async def check_draft(vpd: Vpd) -> Json:
         """Validate the draft, or the active mappings if there is no draft."""
-        return await desk.check(vpd)
+        return await commands.check(vpd)
 
     @handle(router, mappings.PREVIEW_DRAFT)
     async def preview_draft(vpd: Vpd, query: mappings.PreviewQuery) -> Json:
         """Show whose training would change if the draft were applied."""
-        return await desk.preview(vpd, query.limit)
+        return await commands.preview(vpd, query.limit)
 
     @handle(router, mappings.APPLY_DRAFT)
     async def apply_draft(vpd: Vpd, body: mappings.ApplyRequest) -> Json:
         """Apply the draft. The affected people are then derived again."""
-        return await desk.apply(vpd, body.who, body.why, body.day)
+        return await commands.apply(vpd, body.who, body.why, body.day)
 
     @handle(router, mappings.UNDO_VERSION)
     async def undo_version(vpd: Vpd, body: Reason) -> Json:
         """Go back to the previous version."""
-        return await desk.undo(vpd, body.who, body.why)
+        return await commands.undo(vpd, body.who, body.why)

@@ -8,28 +8,28 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.mappings.versions import BRIDGE_YAML
-from services.competency.uploads.round import NOT_SHOWN, TIMES
-from shared.attention.matters import Matter, What
+from services.competency.uploads.round import NOT_SHOWN_WARNING, MAX_WRITE_ATTEMPTS
+from shared.attention.matters import Issue, IssueKind
 from shared.config import TrustConfig
 
 
-async def matters(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Matter]:
+async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Issue]:
     """Return the issues of these trusts."""
     parameters = {
         "vpd": [trust.vpd for trust in trusts],
         "configured": [trust.vpd for trust in trusts if trust.mappings],
-        "not_shown": NOT_SHOWN,
+        "not_shown": NOT_SHOWN_WARNING,
     }
     rows = await connection.execute(_ISSUES, parameters)
-    return [Matter(row.vpd, What(row.what), row.number, since=row.since, latest=row.since) for row in rows]
+    return [Issue(row.vpd, IssueKind(row.what), row.number, since=row.since, latest=row.since) for row in rows]
 
 
 # A trust that only carries people needs no mappings, so training has to have arrived.
 _ISSUES: Final = text(f"""
-SELECT v.vpd, '{What.MAPPING_DRAFT}' AS what, 1 AS number, v.at AS since
+SELECT v.vpd, '{IssueKind.MAPPING_DRAFT}' AS what, 1 AS number, v.at AS since
 FROM competency.mapping_versions v WHERE v.vpd = ANY(CAST(:vpd AS text[])) AND v.state = 'draft'
 UNION ALL
-SELECT t.vpd, '{What.NOTHING_MAPPED}', 1, NULL
+SELECT t.vpd, '{IssueKind.NOTHING_MAPPED}', 1, NULL
 FROM unnest(CAST(:vpd AS text[])) AS t(vpd)
 LEFT JOIN competency.mapping_state s ON s.vpd = t.vpd
 LEFT JOIN competency.mapping_versions v ON (v.vpd, v.version) = (s.vpd, s.version)
@@ -38,15 +38,15 @@ WHERE CASE WHEN COALESCE(s.version, {BRIDGE_YAML}) = {BRIDGE_YAML} THEN t.vpd <>
     AND (SELECT true FROM competency.decisions d
         WHERE d.vpd = t.vpd AND d.verdict IN ('evidence', 'unmapped') LIMIT 1)
 UNION ALL
-SELECT t.vpd, '{What.MISSING_IN_ESR}', count(*), NULL
+SELECT t.vpd, '{IssueKind.MISSING_IN_ESR}', count(*), NULL
 FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
     SELECT max(c.file_no) AS file_no FROM competency.comparisons c WHERE c.vpd = t.vpd AND c.compared_at IS NOT NULL
 ) newest JOIN competency.differences d ON (d.vpd, d.file_no) = (t.vpd, newest.file_no)
 WHERE d.difference = 'missing' GROUP BY t.vpd
 UNION ALL
-SELECT u.vpd, '{What.MISSING_IN_LMS}', count(*), NULL
+SELECT u.vpd, '{IssueKind.MISSING_IN_LMS}', count(*), NULL
 FROM competency.uploads u CROSS JOIN LATERAL (
     SELECT FROM competency.decisions d WHERE (d.vpd, d.person_id, d.source, d.key) = (u.vpd, u.person_id, 'esr', u.key)
         AND d.decision -> 'warnings' @> to_jsonb(CAST(:not_shown AS text)) LIMIT 1
-) warned WHERE u.vpd = ANY(CAST(:vpd AS text[])) AND u.times >= {TIMES} GROUP BY u.vpd
+) warned WHERE u.vpd = ANY(CAST(:vpd AS text[])) AND u.times >= {MAX_WRITE_ATTEMPTS} GROUP BY u.vpd
 """)  # noqa: S608 - made of constants

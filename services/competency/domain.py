@@ -13,32 +13,32 @@ from datetime import date, timedelta
 import msgspec
 
 from services.competency.meaning.catalogue import Catalogue, Definition
-from services.competency.meaning.decision import IGNORED, PARKED, Before, Decision, Known
+from services.competency.meaning.decision import IGNORED_OUTCOMES, PARKED_OUTCOMES, PreviousDecisions, Decision, PersonState
 from services.competency.meaning.learning import Completion, Element, ReportRow
-from services.competency.meaning.standing import standings
+from services.competency.meaning.standing import certification_statuses
 from services.competency.meaning.towards_esr import (
-    NOTHING_BROUGHT,
-    Brought,
-    InEsr,
+    NOTHING_WRITTEN,
+    WrittenByBridge,
+    EsrAchievement,
     decide_completion,
-    tell_once,
+    deduplicate_for_esr,
 )
-from services.competency.meaning.towards_lms import Achievement, Surroundings, achievement, decide_achievement
+from services.competency.meaning.towards_lms import Achievement, PersonContext, parse_achievement, decide_achievement
 from shared.facts import Fact
 
 __all__ = [
-    "IGNORED", "PARKED", "Catalogue", "Completion", "Decision", "Definition", "Element", "Known", "ReportRow", "decide",
-    "shown",
+    "IGNORED_OUTCOMES", "PARKED_OUTCOMES", "Catalogue", "Completion", "Decision", "Definition", "Element", "PersonState", "ReportRow", "decide",
+    "is_shown_in_lms",
 ]  # fmt: skip
 
 
 def decide(
-    known: Known | bool,
+    known: PersonState | bool,
     facts: Iterable[Fact],
     catalogue: Catalogue,
-    before: Before,
+    before: PreviousDecisions,
     day: date = date.min,
-    brought: Brought = NOTHING_BROUGHT,
+    brought: WrittenByBridge = NOTHING_WRITTEN,
 ) -> dict[tuple[str, str], Decision]:
     """Decide what each of one person's facts means.
 
@@ -46,106 +46,106 @@ def decide(
     expired before the business ``day`` is not written to the LMS as a certification. ``brought`` lists everything the
     bridge has ever written there.
     """
-    person = known if isinstance(known, Known) else Known("employee" if known else "")
-    said = list(facts)
-    learnt = _of_lms(said)
-    stands = standings(
-        (one for _, one in learnt.completions),
-        ((fact.version, row) for fact, row in learnt.rows),
-        (one for _, one in learnt.taken_back),
+    person = known if isinstance(known, PersonState) else PersonState("employee" if known else "")
+    all_facts = list(facts)
+    lms_facts = _parse_lms_facts(all_facts)
+    statuses = certification_statuses(
+        (completion for _, completion in lms_facts.completions),
+        ((fact.version, row) for fact, row in lms_facts.rows),
+        (completion for _, completion in lms_facts.withdrawn),
     )
-    decided, held = _of_elements(said, Surroundings(person, catalogue, stands, day), before)
-    told = [
+    decided, in_esr = _decide_elements(all_facts, PersonContext(person, catalogue, statuses, day), before)
+    completion_decisions = [
         decision
-        for fact, completion in learnt.completions
-        for decision in decide_completion(person, fact, completion, catalogue, held, before, brought)
+        for fact, completion in lms_facts.completions
+        for decision in decide_completion(person, fact, completion, catalogue, in_esr, before, brought)
     ]
-    told = tell_once(told, before, catalogue.said.dates.same_within_days)
-    return {one.identity: one for one in (*decided, *told, *map(_withdrawn, learnt.taken_back))}
+    completion_decisions = deduplicate_for_esr(completion_decisions, before, catalogue.mapping_set.dates.same_within_days)
+    return {decision.identity: decision for decision in (*decided, *completion_decisions, *map(_withdrawn_decision, lms_facts.withdrawn))}
 
 
-def shown(facts: Iterable[Fact], decision: Decision, same_within_days: int) -> bool:
+def is_shown_in_lms(facts: Iterable[Fact], decision: Decision, same_within_days: int) -> bool:
     """Whether the LMS has ever reported the completion that a decision wrote, or a newer one."""
-    learnt = _of_lms(facts)
+    lms_facts = _parse_lms_facts(facts)
     days = [
         completion.day
-        for _, completion in (*learnt.completions, *learnt.taken_back)
+        for _, completion in (*lms_facts.completions, *lms_facts.withdrawn)
         if completion.certification_idnumber == decision.certification
     ]
     return max(days, default=date.min) >= date.fromisoformat(decision.achieved_on) - timedelta(days=same_within_days)
 
 
 @dataclass(frozen=True, slots=True)
-class _Learnt:
+class _LmsFacts:
     """One person's LMS records, each paired with its fact."""
 
     completions: list[tuple[Fact, Completion]] = field(default_factory=list)
-    taken_back: list[tuple[Fact, Completion]] = field(default_factory=list)
+    withdrawn: list[tuple[Fact, Completion]] = field(default_factory=list)
     rows: list[tuple[Fact, ReportRow]] = field(default_factory=list)
 
 
-def _of_lms(facts: Iterable[Fact]) -> _Learnt:
+def _parse_lms_facts(facts: Iterable[Fact]) -> _LmsFacts:
     """Parse the LMS facts. A report row counts as a completion unless a completion file already has it."""
-    learnt = _Learnt()
+    lms_facts = _LmsFacts()
     for fact in facts:
         if fact.entity == "completion":
             completion = msgspec.convert(fact.data, Completion)
-            (learnt.taken_back if completion.withdrawn else learnt.completions).append((fact, completion))
+            (lms_facts.withdrawn if completion.withdrawn else lms_facts.completions).append((fact, completion))
         elif fact.entity == "certification":
-            learnt.rows.append((fact, msgspec.convert(fact.data, ReportRow)))
-    known = {completion.key for _, completion in (*learnt.completions, *learnt.taken_back)}
-    learnt.completions.extend(_of_reports(learnt.rows, known))
-    return learnt
+            lms_facts.rows.append((fact, msgspec.convert(fact.data, ReportRow)))
+    known = {completion.key for _, completion in (*lms_facts.completions, *lms_facts.withdrawn)}
+    lms_facts.completions.extend(_report_only_completions(lms_facts.rows, known))
+    return lms_facts
 
 
-def _withdrawn(said: tuple[Fact, Completion]) -> Decision:
-    fact, completion = said
+def _withdrawn_decision(entry: tuple[Fact, Completion]) -> Decision:
+    fact, completion = entry
     certification = completion.certification_idnumber
     return Decision("lms", completion.key, "withdrawn", fact.version, certification=certification)
 
 
-def _of_reports(rows: Iterable[tuple[Fact, ReportRow]], told: set[str]) -> list[tuple[Fact, Completion]]:
+def _report_only_completions(rows: Iterable[tuple[Fact, ReportRow]], known_keys: set[str]) -> list[tuple[Fact, Completion]]:
     """Return the completions found only in reports. The same completion may also arrive in a file."""
-    found: dict[str, tuple[Fact, Completion]] = {}
-    for fact, row in sorted(rows, key=lambda one: one[0].version.order):
+    completions: dict[str, tuple[Fact, Completion]] = {}
+    for fact, row in sorted(rows, key=lambda pair: pair[0].version.order):
         completion = row.completion
-        if completion is not None and completion.has_day and completion.key not in told:
-            found[completion.key] = (fact, completion)
-    return list(found.values())
+        if completion is not None and completion.has_day and completion.key not in known_keys:
+            completions[completion.key] = (fact, completion)
+    return list(completions.values())
 
 
-def _of_elements(
-    facts: Iterable[Fact], around: Surroundings, before: Before
-) -> tuple[list[Decision], Mapping[str, list[InEsr]]]:
+def _decide_elements(
+    facts: Iterable[Fact], context: PersonContext, before: PreviousDecisions
+) -> tuple[list[Decision], Mapping[str, list[EsrAchievement]]]:
     """Return the decisions on ESR's elements, and ESR's records of each competence."""
     decided: list[Decision] = []
     achieved: list[Achievement] = []
-    held: dict[str, list[InEsr]] = defaultdict(list)
+    in_esr: dict[str, list[EsrAchievement]] = defaultdict(list)
     newest: dict[str, date] = {}
     for fact in facts:
         if fact.entity != "competency_element":
             continue
-        read = achievement(fact, msgspec.convert(fact.data, Element), around)
-        if isinstance(read, Decision):
-            decided.append(read)
+        parsed = parse_achievement(fact, msgspec.convert(fact.data, Element), context)
+        if isinstance(parsed, Decision):
+            decided.append(parsed)
             continue
-        achieved.append(read)
-        if not around.has_come(read.day):
+        achieved.append(parsed)
+        if not context.is_plausible_date(parsed.day):
             continue
-        held[read.definition.competence_id].append(InEsr(read.day, read.expiry.day))
-        for one in read.accepted:
-            newest[one] = max(newest.get(one, read.day), read.day)
-    said = _by_element(before)
-    for one_of in achieved:
-        element = one_of.element.competency_element_id
-        decided += decide_achievement(one_of, around, newest, said.get(element, {}))
-    return decided, held
+        in_esr[parsed.definition.competence_id].append(EsrAchievement(parsed.day, parsed.expiry.day))
+        for certification in parsed.accepted:
+            newest[certification] = max(newest.get(certification, parsed.day), parsed.day)
+    previous = _group_by_element(before)
+    for item in achieved:
+        element = item.element.competency_element_id
+        decided += decide_achievement(item, context, newest, previous.get(element, {}))
+    return decided, in_esr
 
 
-def _by_element(before: Before) -> dict[str, dict[str, Decision]]:
+def _group_by_element(before: PreviousDecisions) -> dict[str, dict[str, Decision]]:
     """Group earlier achievement decisions by competency element and key (one key per certification)."""
-    found: dict[str, dict[str, Decision]] = defaultdict(dict)
-    for (source, key), said in before.items():
+    grouped: dict[str, dict[str, Decision]] = defaultdict(dict)
+    for (source, key), decision in before.items():
         if source == "esr":
-            found[key.partition("|")[0]][key] = said
-    return found
+            grouped[key.partition("|")[0]][key] = decision
+    return grouped

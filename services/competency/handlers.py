@@ -10,21 +10,21 @@ from functools import partial
 from typing import Final
 
 from services.competency import answers, queue, store
-from services.competency.comparison.round import Comparing
+from services.competency.comparison.round import FullFileComparer
 from services.competency.compliance import store as compliance
-from services.competency.deriver import NO_CAUSE, Deriver, Mappings
+from services.competency.deriver import NO_CAUSE, DecisionDeriver, Mappings
 from services.competency.mappings import listed, versions
-from services.competency.mappings.desk import MappingDesk
-from services.competency.meaning.catalogue import names_of
-from services.competency.reading import deletion_of, fact_of
+from services.competency.mappings.desk import MappingCommands
+from services.competency.meaning.catalogue import competence_names
+from services.competency.reading import parse_deletion, parse_fact
 from services.competency.store import PersonKey
-from services.competency.uploads.round import Uploads
+from services.competency.uploads.round import UploadVerifier
 from shared import events, records
 from shared.accounting import Fate
 from shared.config import BridgeConfig
 from shared.db.facts import FactStore
-from shared.db.news import news
-from shared.db.unit import Unit, Work
+from shared.db.news import select_changed_facts
+from shared.db.unit import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause
 from shared.facts import Fact
 from shared.messaging.message import Message
@@ -34,64 +34,64 @@ RECORDS_QUEUE: Final = "competency.records"
 BUNDLES_QUEUE: Final = "competency.bundles"
 EVENTS_QUEUE: Final = "competency.events"
 
-TICK_PEOPLE: Final = 500
+REDERIVE_BATCH_SIZE: Final = 500
 """People re-derived in one transaction."""
 
 
 class CompetencyHandlers:
     """Message handlers of the ``competency`` service."""
 
-    def __init__(self, work: Work, config: BridgeConfig) -> None:
+    def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig) -> None:
         self._work = work
         self._facts = FactStore(store.SCHEMA)
-        self.deriver = Deriver(config, self._facts, work.clock)
-        self.desk = MappingDesk(work, self.deriver, self._facts)
-        self.comparing = Comparing(work)
-        self.uploads = Uploads(work, self.deriver, config.trusts)
+        self.deriver = DecisionDeriver(config, self._facts, work.clock)
+        self.mapping_commands = MappingCommands(work, self.deriver, self._facts)
+        self.comparer = FullFileComparer(work)
+        self.uploads = UploadVerifier(work, self.deriver, config.trusts)
         self._to_configure = {trust.vpd for trust in config.trusts}
 
     async def on_records(self, messages: Sequence[Message]) -> None:
         """Store definitions, elements and completions, then derive decisions for the affected people."""
-        batch = records.sort_out(messages, partial(fact_of, today=self._work.clock.today()), deletion_of)
+        batch = records.sort_out(messages, partial(parse_fact, today=self._work.clock.today()), parse_deletion)
         stored = await self._facts.commit(self._work.engine, batch, queue.enqueue_people)
         for vpd in sorted({fact.vpd for _, fact in batch.facts if fact.entity == "competence"}):
-            await self.desk.propose(vpd)
-        async with self._work.unit() as unit:
-            for (record, _), one in zip(batch.facts, stored, strict=True):
-                unit.settle_record(record.message, one.fate)
+            await self.mapping_commands.draft_successors(vpd)
+        async with self._work.unit() as uow:
+            for (record, _), result in zip(batch.facts, stored, strict=True):
+                uow.set_record_outcome(record.message, result.fate)
             for record, _ in batch.deletions:
-                unit.settle_record(record.message, Fate.APPLIED)
-            told = await news(unit.connection, self._work.ledger, batch, stored)
-            mappings = await self.deriver.hold(unit, _trusts(batch))
-            await self.deriver.people(unit, mappings, await self._concerned(unit, mappings, batch, told))
-            for message, fault in batch.faulty:
-                unit.dead_letter(message, RECORDS_QUEUE, fault)
+                uow.set_record_outcome(record.message, Fate.APPLIED)
+            changed_facts = await select_changed_facts(uow.connection, self._work.ledger, batch, stored)
+            mappings = await self.deriver.lock_mappings(uow, _trusts(batch))
+            await self.deriver.derive_people(uow, mappings, await self._find_affected_people(uow, mappings, batch, changed_facts))
+            for message, error in batch.faulty:
+                uow.dead_letter(message, RECORDS_QUEUE, error)
 
     async def on_events(self, messages: Sequence[Message]) -> None:
         """Store people's states and ESR's confirmations, then process records parked for those people."""
         people: dict[PersonKey, events.PersonEvent] = {}
-        heard = [events.decode(one.type, one.body) for one in messages if one.type in events.TYPES]
-        if lists := [one for one in heard if isinstance(one, events.CertificationsListed)]:
-            await self._on_listed(lists)
-        for event in heard:
+        received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
+        if lists := [item for item in received if isinstance(item, events.CertificationsListed)]:
+            await self._on_certifications_listed(lists)
+        for event in received:
             if isinstance(event, events.PersonEvent):
                 key = (event.vpd, event.person.person_id)
                 if key not in people or people[key].person.revision < event.person.revision:
                     people[key] = event
         if people:
             async with self._work.engine.begin() as connection:
-                await store.learn(connection, {key: event.person for key, event in people.items()})
-                await compliance.learn(connection, {key: event.person for key, event in people.items()})
-        async with self._work.unit() as unit:
-            mappings = await self.deriver.hold(unit, {vpd for vpd, _ in people}) if people else {}
-            await self.deriver.people(unit, mappings, {key: event.cause for key, event in people.items()})
-            await answers.note(unit.connection, answers.among(heard), self._work.clock.now())
-            await self.uploads.on_events(unit, heard)
-            await self.comparing.on_events(unit, messages, heard)
+                await store.upsert_people(connection, {key: event.person for key, event in people.items()})
+                await compliance.upsert_staff(connection, {key: event.person for key, event in people.items()})
+        async with self._work.unit() as uow:
+            mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in people}) if people else {}
+            await self.deriver.derive_people(uow, mappings, {key: event.cause for key, event in people.items()})
+            await answers.save_confirmations(uow.connection, answers.filter_confirmations(received), self._work.clock.now())
+            await self.uploads.on_events(uow, received)
+            await self.comparer.on_events(uow, messages, received)
 
-    async def give_up_event(self, message: Message, queue: str, error: Exception) -> None:
+    async def dead_letter_event(self, message: Message, queue: str, error: Exception) -> None:
         """Dead-letter an event that can never be handled; no comparison waits for it."""
-        await self.comparing.heard.give_up(self._work, message, queue, error)
+        await self.comparer.barrier.dead_letter(self._work, message, queue, error)
 
     async def tick(self, vpd: str = "") -> int:
         """Activate changed or scheduled mappings, then re-derive a batch of queued people.
@@ -100,52 +100,52 @@ class CompetencyHandlers:
         """
         configured = 0
         if self._to_configure:  # changed settings come with new handlers
-            configured = await self.desk.configure(self._to_configure)
+            configured = await self.mapping_commands.sync_configured(self._to_configure)
             self._to_configure.clear()
         async with self._work.reading() as connection:
-            trusts = [one for one in await versions.begin(connection, self._work.clock.today()) if vpd in ("", one)]
-            waiting = await queue.queued(connection, TICK_PEOPLE, vpd)
-        for one in trusts:
-            await self.desk.begin(one)
+            trusts = [trust_vpd for trust_vpd in await versions.list_due_trusts(connection, self._work.clock.today()) if vpd in ("", trust_vpd)]
+            waiting = await queue.list_queued(connection, REDERIVE_BATCH_SIZE, vpd)
+        for trust_vpd in trusts:
+            await self.mapping_commands.activate_scheduled(trust_vpd)
         if waiting:
-            async with self._work.unit() as unit:
-                mappings = await self.deriver.hold(unit, {vpd for vpd, _ in waiting})
-                taken = await queue.take(unit.connection, waiting)
-                await self.deriver.people(unit, mappings, dict.fromkeys(taken, NO_CAUSE))
+            async with self._work.unit() as uow:
+                mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in waiting})
+                taken = await queue.claim(uow.connection, waiting)
+                await self.deriver.derive_people(uow, mappings, dict.fromkeys(taken, NO_CAUSE))
         return configured + len(trusts) + len(waiting)
 
-    async def _on_listed(self, said: Sequence[events.CertificationsListed]) -> None:
+    async def _on_certifications_listed(self, listings: Sequence[events.CertificationsListed]) -> None:
         """Store the LMS's certifications and queue the people affected by changed renewal terms."""
-        async with self._work.unit() as unit:
-            mappings = await self.deriver.hold(unit, {one.vpd for one in said})
-            for vpd, changed in (await listed.note(unit.connection, said)).items():
+        async with self._work.unit() as uow:
+            mappings = await self.deriver.lock_mappings(uow, {listing.vpd for listing in listings})
+            for vpd, changed in (await listed.save_listings(uow.connection, listings)).items():
                 rows = [row for row in mappings[vpd].mappings if row.certification in changed]
-                names = names_of(rows, await self.deriver.catalogue(unit, vpd, mappings[vpd]))
-                await queue.enqueue(unit.connection, vpd, names, [row.certification for row in rows])
+                names = competence_names(rows, await self.deriver.load_catalogue(uow, vpd, mappings[vpd]))
+                await queue.enqueue(uow.connection, vpd, names, [row.certification for row in rows])
 
-    async def _concerned(
-        self, unit: Unit, mappings: Mappings, batch: Batch, told: Sequence[tuple[Record, Fact]]
+    async def _find_affected_people(
+        self, uow: UnitOfWork, mappings: Mappings, batch: Batch, changed_facts: Sequence[tuple[Record, Fact]]
     ) -> dict[PersonKey, Cause]:
         """Return the people this batch affects, each with a fallback cause for when no fact supplies one.
 
         A new or changed definition affects everyone who holds the competence. A repeated one affects nobody.
         """
-        concerned = {(fact.vpd, fact.owner): NO_CAUSE for _, fact in told if fact.owner}
+        affected = {(fact.vpd, fact.owner): NO_CAUSE for _, fact in changed_facts if fact.owner}
         definitions: dict[str, list[Record]] = defaultdict(list)
-        for record, fact in told:
+        for record, fact in changed_facts:
             if fact.entity == "competence":
                 definitions[fact.vpd].append(record)
         for vpd, changed in definitions.items():
-            names = {value for one in changed for value in (one.fields["competence_id"], one.fields["competence_name"])}
+            names = {value for definition in changed for value in (definition.fields["competence_id"], definition.fields["competence_name"])}
             certifications = [
-                one.certification for one in mappings[vpd].mappings if {one.competence_id, one.competence} & names
+                row.certification for row in mappings[vpd].mappings if {row.competence_id, row.competence} & names
             ]
-            for key in await queue.concerned(unit.connection, vpd, sorted(names), certifications):
-                concerned[key] = _cause(changed)
-        gone = await self._facts.owners(unit.connection, [deletion for _, deletion in batch.deletions])
-        for owner in set[PersonKey]().union(*gone.values()):
-            concerned[owner] = _cause([record for record, _ in batch.deletions])
-        return concerned
+            for key in await queue.find_affected(uow.connection, vpd, sorted(names), certifications):
+                affected[key] = _cause(changed)
+        deleted_owners = await self._facts.find_owners(uow.connection, [deletion for _, deletion in batch.deletions])
+        for owner in set[PersonKey]().union(*deleted_owners.values()):
+            affected[owner] = _cause([record for record, _ in batch.deletions])
+        return affected
 
 
 def _trusts(batch: Batch) -> set[str]:
@@ -153,5 +153,5 @@ def _trusts(batch: Batch) -> set[str]:
 
 
 def _cause(changed: Sequence[Record]) -> Cause:
-    version = max((record.version for record in changed), key=lambda one: one.order)
+    version = max((record.version for record in changed), key=lambda candidate: candidate.order)
     return Cause("feed", version.file, version.file_no)

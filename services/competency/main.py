@@ -6,18 +6,18 @@ from services.competency import attention, handlers
 from services.competency.api import make_router
 from services.competency.compliance.api import add_compliance_routes
 from services.competency.handlers import CompetencyHandlers
-from services.competency.person_file import HELD
+from services.competency.person_file import PERSONAL_DATA
 from services.competency.schema import METADATA
-from services.competency.telling import tellers
+from services.competency.telling import build_publishers
 from shared.bundles import known
 from shared.messaging.consumer import Consumer
 from shared.nights import runner
-from shared.nights.duties import new_day
-from shared.nights.runner import Nights
-from shared.person_file import with_file
+from shared.nights.duties import create_new_day_task
+from shared.nights.runner import Scheduler
+from shared.person_file import add_export_route
 from shared.retelling import retelling
-from shared.retelling.retelling import Retelling
-from shared.service.component import Component, Context, Job
+from shared.retelling.retelling import StateRepublisher
+from shared.service.component import Component, Context, BackgroundTask
 from shared.service.runtime import serve
 
 NAME = "competency"
@@ -28,18 +28,18 @@ def build(context: Context) -> Component:
     competency = CompetencyHandlers(context.work, context.config)
 
     def build_router() -> APIRouter:
-        router = make_router(context.reader, competency.desk)
+        router = make_router(context.reader, competency.mapping_commands)
         add_compliance_routes(router, context.reader, context.config, context.clock)
-        return with_file(router, NAME, context.reader, HELD)
+        return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
-    give_up, lanes = context.work.give_up, context.lanes
-    bundles = known.Known(NAME, context.work)
-    nights = Nights(context.work, context.config.trusts, [new_day(competency.tick, context.work.forget)], METADATA)
-    telling = Retelling(
+    give_up, lanes = context.work.dead_letter, context.lanes
+    bundles = known.UnchangedRecordFilter(NAME, context.work)
+    scheduler = Scheduler(context.work, context.config.trusts, [create_new_day_task(competency.tick, context.work.prune_counters)], METADATA)
+    republisher = StateRepublisher(
         context.work,
         context.broker,
         context.config.trusts,
-        tellers(competency.deriver),
+        build_publishers(competency.deriver),
         METADATA,
     )
     return Component(
@@ -51,24 +51,24 @@ def build(context: Context) -> Component:
                 context.broker,
                 handlers.BUNDLES_QUEUE,
                 bundles.on_bundles,
-                bundles.give_up,
-                batch=known.BATCH,
+                bundles.handle_failure,
+                batch=known.BUNDLES_PER_BATCH,
                 lanes=lanes,
             ),
             Consumer(
-                context.broker, handlers.EVENTS_QUEUE, competency.on_events, competency.give_up_event, lanes=lanes
+                context.broker, handlers.EVENTS_QUEUE, competency.on_events, competency.dead_letter_event, lanes=lanes
             ),
         ),
         jobs=(
-            Job("tick", competency.tick),
-            Job("compare", competency.comparing.run),
-            Job("uploads", competency.uploads.run),
-            Job(runner.JOB, nights.run, lambda: nights.waiting),
-            Job(retelling.JOB, telling.run),
+            BackgroundTask("tick", competency.tick),
+            BackgroundTask("compare", competency.comparer.run),
+            BackgroundTask("uploads", competency.uploads.run),
+            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting),
+            BackgroundTask(retelling.JOB, republisher.run),
         ),
-        nights=nights,
-        retelling=telling,
-        attention=attention.matters,
+        nights=scheduler,
+        retelling=republisher,
+        attention=attention.find_issues,
         build_router=build_router,
     )
 

@@ -6,13 +6,13 @@ from typing import Any, Final
 from sqlalchemy import func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.schema import AGAIN, MISSING
+from services.competency.schema import REDERIVE_QUEUE, UNMAPPED_COMPETENCES
 from shared.db.bulk import build_bulk_insert
 
 PersonKey = tuple[str, str]
 
 
-async def concerned(
+async def find_affected(
     connection: AsyncConnection,
     vpd: str,
     competences: Sequence[str],
@@ -25,8 +25,8 @@ async def concerned(
     This searches facts, not decisions. Facts are committed first, so if a definition and an achievement arrive
     together, whichever is derived later sees the other.
     """
-    said = {"vpd": vpd, "competences": list(competences), "certifications": list(certifications)}
-    rows = await connection.execute(_CONCERNED, said | {"after": after, "most": limit})
+    params = {"vpd": vpd, "competences": list(competences), "certifications": list(certifications)}
+    rows = await connection.execute(_AFFECTED, params | {"after": after, "most": limit})
     return [(vpd, row.owner) for row in rows]
 
 
@@ -34,9 +34,9 @@ async def enqueue(
     connection: AsyncConnection, vpd: str, competences: Sequence[str], certifications: Sequence[str]
 ) -> int:
     """Queue the affected people for re-derivation. Return the trust's queue length."""
-    said = {"vpd": vpd, "competences": list(competences), "certifications": list(certifications)}
-    await connection.execute(_ENQUEUE, said | {"after": "", "most": None})
-    return (await connection.execute(select(func.count()).where(AGAIN.c.vpd == vpd))).scalar_one()
+    params = {"vpd": vpd, "competences": list(competences), "certifications": list(certifications)}
+    await connection.execute(_ENQUEUE, params | {"after": "", "most": None})
+    return (await connection.execute(select(func.count()).where(REDERIVE_QUEUE.c.vpd == vpd))).scalar_one()
 
 
 async def enqueue_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> None:
@@ -44,29 +44,29 @@ async def enqueue_people(connection: AsyncConnection, keys: Iterable[PersonKey])
     await connection.execute(_ENQUEUE_PEOPLE, _columns(keys))
 
 
-async def queued(connection: AsyncConnection, limit: int, vpd: str = "") -> list[PersonKey]:
+async def list_queued(connection: AsyncConnection, limit: int, vpd: str = "") -> list[PersonKey]:
     """Return queued people, of one trust or of all."""
-    query = select(AGAIN.c.vpd, AGAIN.c.person_id).order_by(AGAIN.c.vpd, AGAIN.c.person_id).limit(limit)
+    query = select(REDERIVE_QUEUE.c.vpd, REDERIVE_QUEUE.c.person_id).order_by(REDERIVE_QUEUE.c.vpd, REDERIVE_QUEUE.c.person_id).limit(limit)
     if vpd:
-        query = query.where(AGAIN.c.vpd == vpd)
+        query = query.where(REDERIVE_QUEUE.c.vpd == vpd)
     return [(row.vpd, row.person_id) for row in await connection.execute(query)]
 
 
-async def take(connection: AsyncConnection, keys: Iterable[PersonKey]) -> list[PersonKey]:
+async def claim(connection: AsyncConnection, keys: Iterable[PersonKey]) -> list[PersonKey]:
     """Remove people from the queue, skipping those that another replica has locked."""
-    return [(row.vpd, row.person_id) for row in await connection.execute(_TAKE, _columns(keys))]
+    return [(row.vpd, row.person_id) for row in await connection.execute(_CLAIM, _columns(keys))]
 
 
-async def newly_missing(connection: AsyncConnection, names: Iterable[tuple[str, str]]) -> list[tuple[str, str]]:
+async def record_unmapped(connection: AsyncConnection, names: Iterable[tuple[str, str]]) -> list[tuple[str, str]]:
     """Record unmapped (trust, competence name) pairs. Return those not seen before."""
     ordered = sorted(set(names))
     if not ordered:
         return []
     columns = {"vpd": [vpd for vpd, _ in ordered], "name": [name for _, name in ordered]}
-    return [(row.vpd, row.name) for row in await connection.execute(_MISSING, columns)]
+    return [(row.vpd, row.name) for row in await connection.execute(_INSERT_MISSING, columns)]
 
 
-async def missing(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[dict[str, Any]]:
+async def list_unmapped(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[dict[str, Any]]:
     """Return the achievements and completions that no mapping covers, most frequent first."""
     rows = await connection.execute(_UNMAPPED, {"vpd": vpd, "most": limit})
     return [dict(row) for row in rows.mappings()]
@@ -86,7 +86,7 @@ _OWNERS: Final = (
     "ORDER BY 1 LIMIT CAST(:most AS bigint)"
 )
 
-_CONCERNED: Final = text(_OWNERS)
+_AFFECTED: Final = text(_OWNERS)
 
 _ENQUEUE: Final = text(
     f"WITH c AS ({_OWNERS}) "
@@ -94,9 +94,9 @@ _ENQUEUE: Final = text(
     "ON CONFLICT (vpd, person_id) DO NOTHING"
 )
 
-_ENQUEUE_PEOPLE: Final = build_bulk_insert(AGAIN, ("vpd", "person_id"), on_conflict="ignore")
+_ENQUEUE_PEOPLE: Final = build_bulk_insert(REDERIVE_QUEUE, ("vpd", "person_id"), on_conflict="ignore")
 
-_TAKE: Final = text(
+_CLAIM: Final = text(
     "WITH chosen AS MATERIALIZED (SELECT a.vpd, a.person_id FROM competency.again a "
     "JOIN unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, person_id) USING (vpd, person_id) "
     "ORDER BY 1, 2 FOR UPDATE OF a SKIP LOCKED) "
@@ -104,7 +104,7 @@ _TAKE: Final = text(
     "RETURNING a.vpd, a.person_id"
 )
 
-_MISSING: Final = build_bulk_insert(MISSING, ("vpd", "name"), on_conflict="ignore", returning=("vpd", "name"))
+_INSERT_MISSING: Final = build_bulk_insert(UNMAPPED_COMPETENCES, ("vpd", "name"), on_conflict="ignore", returning=("vpd", "name"))
 
 _UNMAPPED: Final = text(
     "SELECT kind, name, competence_id, count(*) AS records, count(DISTINCT person_id) AS people FROM ("

@@ -12,7 +12,7 @@ from shared.lms.files.plausible import find_impossible_date
 from shared.records import Record
 
 
-def deletion_of(record: Record) -> Deletion:
+def parse_deletion(record: Record) -> Deletion:
     """Return the deletion for a record. Raises RecordError if it has no ID."""
     name = {"competence": "competence_id", "competency_element": "competency_element_id"}.get(record.entity, "")
     key = record.fields.get(name, "")
@@ -21,7 +21,7 @@ def deletion_of(record: Record) -> Deletion:
     return Deletion(record.message.vpd, record.entity, key, record.version)
 
 
-def fact_of(record: Record, today: date | None = None) -> Fact:
+def parse_fact(record: Record, today: date | None = None) -> Fact:
     """Convert a record into a fact, rejecting now anything that could not be derived later."""
     vpd, data = record.message.vpd, dict(record.fields)
     if record.entity == "competence":
@@ -34,19 +34,19 @@ def fact_of(record: Record, today: date | None = None) -> Fact:
         return Fact(vpd, record.entity, element.competency_element_id, "", element.person_id, record.version, data)
     if record.entity == "completion":
         completion = records.read(record, Completion)
-        person_id = _learner(vpd, completion.user_idnumber)
+        person_id = _parse_person_id(vpd, completion.user_idnumber)
         _check_dates(completion, today)
         return Fact(vpd, record.entity, completion.key, "", person_id, record.version, data)
     if record.entity == "certification":
         row = records.read(record, ReportRow)
-        person_id = _learner(vpd, row.user_idnumber)
+        person_id = _parse_person_id(vpd, row.user_idnumber)
         if row.completion is not None:
             _check_dates(row.completion, today)
         key = f"{row.user_idnumber}|{row.certification_idnumber}"
         completed = row.completed_at.isoformat() if row.completed_at else ""
         # A history row can repeat the current completion while its renewal window is open, and must not overwrite it.
-        moment = f"history {completed}" if row.status == "history" else completed
-        return Fact(vpd, record.entity, key, moment, person_id, record.version, data)
+        effective = f"history {completed}" if row.status == "history" else completed
+        return Fact(vpd, record.entity, key, effective, person_id, record.version, data)
     raise RecordError(MessageCode.R903, f"{record.entity} is not a record that competency handles")
 
 
@@ -59,7 +59,7 @@ def _check_dates(completion: Completion, today: date | None) -> None:
         raise RecordError(LmsCode.L110, f"{field}: {LmsCode.L110.meaning}: it {reason}")
 
 
-def _learner(vpd: str, user_idnumber: str) -> str:
+def _parse_person_id(vpd: str, user_idnumber: str) -> str:
     """Return the person ID in an account's idnumber. Raises RecordError unless it is one of this trust's."""
     trust, _, person_id = user_idnumber.partition("-")
     if trust != vpd or not person_id:

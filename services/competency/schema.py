@@ -124,14 +124,14 @@ UPLOADS: Final = Table(
     Index("uploads_due", "vpd", "person_id", postgresql_where=text("due")),
 )
 
-AGAIN: Final = Table(
+REDERIVE_QUEUE: Final = Table(
     "again",
     METADATA,
     Column("vpd", Text, primary_key=True),
     Column("person_id", Text, primary_key=True, comment="to be decided again"),
 )
 
-MISSING: Final = Table(
+UNMAPPED_COMPETENCES: Final = Table(
     "missing",
     METADATA,
     Column("vpd", Text, primary_key=True),

@@ -8,14 +8,14 @@ import msgspec
 from sqlalchemy import func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.domain import Catalogue, Decision, Definition, Known
-from services.competency.mappings.listed import listed
+from services.competency.domain import Catalogue, Decision, Definition, PersonState
+from services.competency.mappings.listed import load_certifications
 from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEMA
 from shared.config.mappings import MappingSet
 from shared.db.bulk import build_bulk_insert
 from shared.events import Person
 
-__all__ = ["DECISIONS", "FACTS", "METADATA", "PEOPLE", "SCHEMA", "Held", "PersonKey"]
+__all__ = ["DECISIONS", "FACTS", "METADATA", "PEOPLE", "SCHEMA", "StoredDecision", "PersonKey"]
 
 PersonKey = tuple[str, str]
 """(trust, person ID)."""
@@ -23,35 +23,35 @@ PersonKey = tuple[str, str]
 _DECISION: Final = msgspec.json.Decoder(Decision)
 
 
-class Held(msgspec.Struct, frozen=True, gc=False):
+class StoredDecision(msgspec.Struct, frozen=True, gc=False):
     """A stored decision and the number of times it has changed."""
 
     decision: Decision
     revision: int
 
 
-async def lock(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, Known]:
+async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, PersonState]:
     """Lock people in key order, creating rows for new ones. Return the state of each."""
     ordered = sorted(set(keys))
     columns = {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
     await connection.execute(_CREATE, columns)
     rows = await connection.execute(_LOCK, columns)
-    return {(vpd, person_id): Known(state, hired) for vpd, person_id, state, hired in rows.all()}
+    return {(vpd, person_id): PersonState(state, hired) for vpd, person_id, state, hired in rows.all()}
 
 
-async def known(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, Known]:
+async def load_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, PersonState]:
     """Return people's states without locking. Unknown people are omitted."""
     ordered = sorted(set(keys))
     columns = {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
     rows = await connection.execute(_KNOWN, columns)
-    return {(vpd, person_id): Known(state, hired) for vpd, person_id, state, hired in rows.all()}
+    return {(vpd, person_id): PersonState(state, hired) for vpd, person_id, state, hired in rows.all()}
 
 
-async def learn(connection: AsyncConnection, people: Mapping[PersonKey, Person]) -> None:
+async def upsert_people(connection: AsyncConnection, people: Mapping[PersonKey, Person]) -> None:
     """Store people's states from ``people``. The highest revision wins."""
     ordered = sorted(people)
     await connection.execute(
-        _LEARN,
+        _UPSERT_PEOPLE,
         {
             "vpd": [vpd for vpd, _ in ordered],
             "person_id": [person_id for _, person_id in ordered],
@@ -62,62 +62,62 @@ async def learn(connection: AsyncConnection, people: Mapping[PersonKey, Person])
     )
 
 
-async def definitions(connection: AsyncConnection, vpd: str) -> dict[str, Definition]:
+async def load_definitions(connection: AsyncConnection, vpd: str) -> dict[str, Definition]:
     """Return the live competence definitions of a trust by id."""
     rows = await connection.execute(_DEFINITIONS, {"vpd": vpd})
     return {row.key: msgspec.convert(row.data, Definition) for row in rows}
 
 
-async def catalogue(connection: AsyncConnection, vpd: str, said: MappingSet) -> Catalogue:
+async def load_catalogue(connection: AsyncConnection, vpd: str, mappings: MappingSet) -> Catalogue:
     """Return a trust's competences and certifications, combined with these mappings."""
-    return Catalogue(await definitions(connection, vpd), said, await listed(connection, vpd))
+    return Catalogue(await load_definitions(connection, vpd), mappings, await load_certifications(connection, vpd))
 
 
-async def decisions(
+async def load_decisions(
     connection: AsyncConnection, keys: Iterable[PersonKey]
-) -> dict[PersonKey, dict[tuple[str, str], Held]]:
+) -> dict[PersonKey, dict[tuple[str, str], StoredDecision]]:
     """Return each person's stored decisions."""
     ordered = sorted(keys)
     rows = await connection.execute(
         _DECISIONS, {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
     )
-    found: dict[PersonKey, dict[tuple[str, str], Held]] = defaultdict(dict)
-    for vpd, person_id, revision, said in rows.all():
-        decision = _DECISION.decode(said)
-        found[vpd, person_id][decision.identity] = Held(decision, revision)
-    return found
+    by_person: dict[PersonKey, dict[tuple[str, str], StoredDecision]] = defaultdict(dict)
+    for vpd, person_id, revision, encoded in rows.all():
+        decision = _DECISION.decode(encoded)
+        by_person[vpd, person_id][decision.identity] = StoredDecision(decision, revision)
+    return by_person
 
 
-async def save(connection: AsyncConnection, changed: Sequence[tuple[PersonKey, Held]]) -> None:
+async def save_decisions(connection: AsyncConnection, changed: Sequence[tuple[PersonKey, StoredDecision]]) -> None:
     """Store new and changed decisions; the caller holds the locks on their people."""
     if not changed:
         return
-    ordered = sorted(changed, key=lambda one: (one[0], one[1].decision.identity))
+    ordered = sorted(changed, key=lambda pair: (pair[0], pair[1].decision.identity))
     await connection.execute(
         _SAVE,
         {
             "vpd": [key[0] for key, _ in ordered],
             "person_id": [key[1] for key, _ in ordered],
-            "source": [held.decision.source for _, held in ordered],
-            "key": [held.decision.key for _, held in ordered],
-            "verdict": [held.decision.verdict for _, held in ordered],
-            "revision": [held.revision for _, held in ordered],
-            "need": [held.decision.need for _, held in ordered],
-            "decision": [msgspec.json.encode(held.decision).decode() for _, held in ordered],
+            "source": [stored.decision.source for _, stored in ordered],
+            "key": [stored.decision.key for _, stored in ordered],
+            "verdict": [stored.decision.verdict for _, stored in ordered],
+            "revision": [stored.revision for _, stored in ordered],
+            "need": [stored.decision.need for _, stored in ordered],
+            "decision": [msgspec.json.encode(stored.decision).decode() for _, stored in ordered],
         },
     )
 
 
-async def remove(connection: AsyncConnection, gone: Sequence[tuple[PersonKey, Decision]]) -> None:
+async def mark_removed(connection: AsyncConnection, removed: Sequence[tuple[PersonKey, Decision]]) -> None:
     """Mark decisions whose fact was deleted. The row remains so that its revision keeps increasing."""
-    if gone:
+    if removed:
         await connection.execute(
             _REMOVE,
             {
-                "vpd": [key[0] for key, _ in gone],
-                "person_id": [key[1] for key, _ in gone],
-                "source": [decision.source for _, decision in gone],
-                "key": [decision.key for _, decision in gone],
+                "vpd": [key[0] for key, _ in removed],
+                "person_id": [key[1] for key, _ in removed],
+                "source": [decision.source for _, decision in removed],
+                "key": [decision.key for _, decision in removed],
             },
         )
 
@@ -129,7 +129,7 @@ async def count_by_verdict(connection: AsyncConnection, vpd: str) -> dict[str, i
     return {row.verdict: row.number for row in await connection.execute(query)}
 
 
-async def parked(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[dict[str, Any]]:
+async def list_parked(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[dict[str, Any]]:
     """Return the parked records, each with its file, line and missing dependency."""
     query = (
         select(DECISIONS.c.person_id, DECISIONS.c.verdict, DECISIONS.c.need, DECISIONS.c.decision)
@@ -166,7 +166,7 @@ _KNOWN: Final = text(_PEOPLE.replace("{lock}", "OFFSET 0"))
 
 _LOCK: Final = text(_PEOPLE.replace("{lock}", "FOR UPDATE"))
 
-_LEARN: Final = build_bulk_insert(
+_UPSERT_PEOPLE: Final = build_bulk_insert(
     PEOPLE,
     ("vpd", "person_id", "state", "revision", "hire_date"),
     on_conflict="update",
@@ -189,13 +189,13 @@ _SAVE: Final = build_bulk_insert(
     DECISIONS, ("vpd", "person_id", "source", "key", "verdict", "revision", "need", "decision"), on_conflict="update"
 )
 
-_NAMED: Final = (
+_DECISION_KEYS: Final = (
     "unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:source AS text[]), CAST(:key AS text[])) "
     "AS t(vpd, person_id, source, key)"
 )
 
 _REMOVE: Final = text(
     "UPDATE competency.decisions d SET verdict = 'removed', need = '', revision = d.revision + 1, "
-    f"decision = jsonb_set(d.decision, '{{verdict}}', '\"removed\"') FROM {_NAMED} "
+    f"decision = jsonb_set(d.decision, '{{verdict}}', '\"removed\"') FROM {_DECISION_KEYS} "
     "WHERE (d.vpd, d.person_id, d.source, d.key) = (t.vpd, t.person_id, t.source, t.key)"
 )

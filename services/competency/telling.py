@@ -6,61 +6,61 @@ from typing import Final
 import msgspec
 from sqlalchemy import select, tuple_
 
-from services.competency.announce import announce
-from services.competency.deriver import Deriver
+from services.competency.announce import publish_decision
+from services.competency.deriver import DecisionDeriver
 from services.competency.domain import Decision
 from services.competency.meaning.decision import Verdict
 from services.competency.schema import DECISIONS, METADATA
-from shared.db.unit import Unit
+from shared.db.unit import UnitOfWork
 from shared.events import Cause
-from shared.retelling.fates import fates_teller
-from shared.retelling.retelling import Teller
+from shared.retelling.fates import create_outcome_publisher
+from shared.retelling.retelling import StatePublisher
 
 _KEY: Final = (DECISIONS.c.person_id, DECISIONS.c.source, DECISIONS.c.key)
 
-_APART: Final = "\x1f"
+_CURSOR_SEPARATOR: Final = "\x1f"
 
 
-def tellers(deriver: Deriver) -> dict[str, Teller]:
+def build_publishers(deriver: DecisionDeriver) -> dict[str, StatePublisher]:
     """Return the publisher for each part of the state."""
 
-    async def tell_decisions(unit: Unit, vpd: str, after: str, limit: int) -> str:
+    async def publish_decisions(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
         """Publish a page of decisions, ordered by person, source and key."""
-        mappings = await deriver.hold(unit, [vpd])
+        mappings = await deriver.lock_mappings(uow, [vpd])
         withdraws = mappings[vpd].on_removal == "withdraw"
         query = select(DECISIONS).where(DECISIONS.c.vpd == vpd)
         if after:
-            query = query.where(tuple_(*_KEY) > tuple_(*after.split(_APART)))
-        rows = (await unit.connection.execute(query.order_by(*_KEY).limit(limit))).all()
+            query = query.where(tuple_(*_KEY) > tuple_(*after.split(_CURSOR_SEPARATOR)))
+        rows = (await uow.connection.execute(query.order_by(*_KEY).limit(limit))).all()
         decisions = [(row, msgspec.convert(row.decision, Decision)) for row in rows]
-        ended = [row.person_id for row, one in decisions if _ended(one)]
-        mirrored = await _mirrored(unit, vpd, ended) if ended else frozenset()
+        ended = [row.person_id for row, candidate in decisions if _is_ended_mirror(candidate)]
+        mirrored = await _load_mirrors(uow, vpd, ended) if ended else frozenset()
         for row, decision in decisions:
-            if not _ended(decision) or (row.person_id, *decision.mirrored) not in mirrored:
-                _tell(unit, (vpd, row.person_id), decision, row.revision, withdraws)
-        return _APART.join((rows[-1].person_id, rows[-1].source, rows[-1].key)) if len(rows) == limit else ""
+            if not _is_ended_mirror(decision) or (row.person_id, *decision.mirror_key) not in mirrored:
+                _republish(uow, (vpd, row.person_id), decision, row.revision, withdraws)
+        return _CURSOR_SEPARATOR.join((rows[-1].person_id, rows[-1].source, rows[-1].key)) if len(rows) == limit else ""
 
-    return {"decisions": tell_decisions, "fates": fates_teller("competency", METADATA)}
+    return {"decisions": publish_decisions, "fates": create_outcome_publisher("competency", METADATA)}
 
 
-def _ended(decision: Decision) -> bool:
+def _is_ended_mirror(decision: Decision) -> bool:
     """Whether ESR had its own copy of an LMS completion and has since deleted it."""
     return decision.verdict == "removed" and decision.source == "esr" and bool(decision.completed_at)
 
 
-async def _mirrored(unit: Unit, vpd: str, people: Sequence[str]) -> frozenset[tuple[str, str, str]]:
+async def _load_mirrors(uow: UnitOfWork, vpd: str, people: Sequence[str]) -> frozenset[tuple[str, str, str]]:
     """Return the person, competence and date of ESR's own copies of these people's completions."""
-    mine = (DECISIONS.c.vpd == vpd) & DECISIONS.c.person_id.in_(set(people)) & (DECISIONS.c.verdict == "mirror")
-    rows = await unit.connection.execute(select(DECISIONS.c.person_id, DECISIONS.c.decision).where(mine))
-    return frozenset((row.person_id, *msgspec.convert(row.decision, Decision).mirrored) for row in rows)
+    condition = (DECISIONS.c.vpd == vpd) & DECISIONS.c.person_id.in_(set(people)) & (DECISIONS.c.verdict == "mirror")
+    rows = await uow.connection.execute(select(DECISIONS.c.person_id, DECISIONS.c.decision).where(condition))
+    return frozenset((row.person_id, *msgspec.convert(row.decision, Decision).mirror_key) for row in rows)
 
 
-def _tell(unit: Unit, key: tuple[str, str], decision: Decision, revision: int, withdraws: bool) -> None:
-    of_esr = decision.source == "esr"
-    cause = Cause("feed", decision.version.file, decision.version.file_no) if of_esr else Cause("feed", "", 0)
+def _republish(uow: UnitOfWork, key: tuple[str, str], decision: Decision, revision: int, withdraws: bool) -> None:
+    from_esr = decision.source == "esr"
+    cause = Cause("feed", decision.version.file, decision.version.file_no) if from_esr else Cause("feed", "", 0)
     if decision.verdict == "removed":
-        was: Verdict = ("mirror" if _ended(decision) else "evidence") if of_esr else "to_esr"
-        gone = msgspec.structs.replace(decision, verdict=was)
-        announce(unit, key, None, gone, revision, cause, withdraws)
+        previous_verdict: Verdict = ("mirror" if _is_ended_mirror(decision) else "evidence") if from_esr else "to_esr"
+        removed = msgspec.structs.replace(decision, verdict=previous_verdict)
+        publish_decision(uow, key, None, removed, revision, cause, withdraws)
     elif decision.verdict != "unmapped":  # only reported to operators
-        announce(unit, key, decision, None, revision, cause, withdraws)
+        publish_decision(uow, key, decision, None, revision, cause, withdraws)

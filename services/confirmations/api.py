@@ -13,7 +13,7 @@ from services.confirmations.ledger import figures
 from shared.config import BridgeConfig
 from shared.contracts import confirmations as contract
 from shared.contracts.base import Counts
-from shared.db.engine import Reader
+from shared.db.engine import TrustReader
 from shared.json_types import Json
 from shared.service.routing import Vpd, handle
 
@@ -23,7 +23,7 @@ _FILTER_COLUMNS: Final = {
 }  # fmt: skip
 
 
-def make_router(reader: Reader, config: BridgeConfig) -> APIRouter:
+def make_router(reader: TrustReader, config: BridgeConfig) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["confirmations"])
     _add_items(router, reader, config)
@@ -31,7 +31,7 @@ def make_router(reader: Reader, config: BridgeConfig) -> APIRouter:
     return router
 
 
-def _add_items(router: APIRouter, reader: Reader, config: BridgeConfig) -> None:
+def _add_items(router: APIRouter, reader: TrustReader, config: BridgeConfig) -> None:
     @handle(router, contract.COUNT_ITEMS)
     async def count_items(vpd: Vpd) -> Counts:
         """Count the items that are open, confirmed and rejected."""
@@ -44,8 +44,8 @@ def _add_items(router: APIRouter, reader: Reader, config: BridgeConfig) -> None:
 
         ``overdue`` lists only items that ESR should have confirmed by now, and that have not been sent again.
         """
-        async with _reading(reader, vpd) as connection:
-            items, _ = await store.page(
+        async with _open_connection(reader, vpd) as connection:
+            items, _ = await store.page_items(
                 connection, vpd, _get_filters(query), query.after, query.limit, overdue=query.overdue
             )
         return items
@@ -54,35 +54,35 @@ def _add_items(router: APIRouter, reader: Reader, config: BridgeConfig) -> None:
     async def get_ledger(vpd: Vpd, query: contract.LedgerQuery) -> Json:
         """List completions from the LMS's report to their current status, with every item and confirmation."""
         trust = config.last_said_of(vpd)
-        async with _reading(reader, vpd) as connection:
-            return await ledger.ledger(connection, vpd, _get_filters(query), trust, query.after, query.limit)
+        async with _open_connection(reader, vpd) as connection:
+            return await ledger.load_ledger(connection, vpd, _get_filters(query), trust, query.after, query.limit)
 
 
-def _add_totals(router: APIRouter, reader: Reader) -> None:
+def _add_totals(router: APIRouter, reader: TrustReader) -> None:
     @handle(router, contract.LIST_SENT_FILES)
     async def list_sent_files(vpd: Vpd, query: contract.SentFileQuery) -> Json:
         """List completion files with their totals and open references, newest first."""
-        async with _reading(reader, vpd) as connection:
-            files, cursor = await figures.sent_files(connection, vpd, query.after, query.limit, only=query.file or "")
+        async with _open_connection(reader, vpd) as connection:
+            files, cursor = await figures.list_sent_files(connection, vpd, query.after, query.limit, only=query.file or "")
         return {"files": files, "next": cursor}
 
     @handle(router, contract.LIST_NIGHTS)
     async def list_nights(vpd: Vpd, query: contract.DayRange) -> list[Json]:
         """List the totals of each day's completion files, newest first."""
-        async with _reading(reader, vpd) as connection:
-            return await figures.nights(connection, vpd, since=query.since, until=query.until)
+        async with _open_connection(reader, vpd) as connection:
+            return await figures.daily_totals(connection, vpd, since=query.since, until=query.until)
 
     @handle(router, contract.LIST_REFUSALS)
     async def list_refusals(vpd: Vpd) -> list[Json]:
         """Count refusals by ESR's code, with what each means, what to do and what happens automatically."""
-        async with _reading(reader, vpd) as connection:
-            return await figures.refused(connection, vpd)
+        async with _open_connection(reader, vpd) as connection:
+            return await figures.summarise_refusals(connection, vpd)
 
     @handle(router, contract.LIST_ANOMALIES)
     async def list_anomalies(vpd: Vpd, query: contract.PageQuery) -> Json:
         """List the confirmations that still match no item, or contradict another."""
-        async with _reading(reader, vpd) as connection:
-            anomalies, cursor = await figures.unmatched(connection, vpd, query.after, query.limit)
+        async with _open_connection(reader, vpd) as connection:
+            anomalies, cursor = await figures.list_anomalies(connection, vpd, query.after, query.limit)
         return {"unmatched": anomalies, "next": cursor}
 
 
@@ -91,7 +91,7 @@ def _get_filters(query: contract.CompletionFilter) -> dict[str, str]:
 
 
 @asynccontextmanager
-async def _reading(reader: Reader, vpd: str) -> AsyncIterator[AsyncConnection]:
+async def _open_connection(reader: TrustReader, vpd: str) -> AsyncIterator[AsyncConnection]:
     try:
         async with reader.trust(vpd) as connection:
             yield connection

@@ -17,14 +17,14 @@ def due_at(calendar: FileCalendar, answer_days: int, sent_on: date) -> datetime 
     """
     if not calendar.days:
         return None
-    day, left = sent_on, answer_days
-    while left:
+    day, days_left = sent_on, answer_days
+    while days_left:
         day += timedelta(days=1)
-        left -= WEEKDAYS[day.weekday()] in calendar.days
+        days_left -= WEEKDAYS[day.weekday()] in calendar.days
     return datetime.combine(day, time.fromisoformat(calendar.latest), LONDON).astimezone(UTC)
 
 
-def overdue_upto(calendar: FileCalendar, answer_days: int, now: datetime) -> date | None:
+def latest_overdue_day(calendar: FileCalendar, answer_days: int, now: datetime) -> date | None:
     """Return the latest send date whose confirmations are overdue at ``now``."""
     if not calendar.days:
         return None

@@ -15,20 +15,20 @@ from shared.accounting import Fate
 from shared.codes import ConfirmationCode as C
 from shared.facts import Version
 
-State = Literal["open", "confirmed", "rejected"]
-Detail = Literal["every_record", "exceptions_only", "file_only"]
+ItemState = Literal["open", "confirmed", "rejected"]
+ConfirmationDetail = Literal["every_record", "exceptions_only", "file_only"]
 """Which records a confirmation lists, by the profile (``control.confirm_detail``)."""
 
-Key = tuple[str, str, int]
+ItemKey = tuple[str, str, int]
 """An item: (trust, completion file, position)."""
 
 WITHDRAWAL: Final = "withdrawal"
 
-NOTHING: Final = Version("", 0, 0)
+NO_VERSION: Final = Version("", 0, 0)
 """The version of an item that no line has confirmed."""
 
 
-class Said(msgspec.Struct, frozen=True, kw_only=True):
+class CfdFields(msgspec.Struct, frozen=True, kw_only=True):
     """The fields used from a ``CFD`` record."""
 
     echoed_reference: str
@@ -41,7 +41,7 @@ class Said(msgspec.Struct, frozen=True, kw_only=True):
     person_id: str = ""
 
 
-class SaidOfFile(msgspec.Struct, frozen=True, kw_only=True):
+class CfhFields(msgspec.Struct, frozen=True, kw_only=True):
     """The fields used from a ``CFH`` record."""
 
     confirmed_file: str
@@ -53,23 +53,23 @@ class SaidOfFile(msgspec.Struct, frozen=True, kw_only=True):
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class ItemOutcome:
     """An item's state. ``code`` and ``esr_record_id`` come from ESR. ``warning`` means loaded with a warning."""
 
-    state: State = "open"
+    state: ItemState = "open"
     code: str = ""
     warning: bool = False
     esr_record_id: str = ""
 
 
 @dataclass(frozen=True, slots=True)
-class Item:
+class SentItem:
     """One record of a completion file, with its outcome and the line that determined it."""
 
     position: int
     change: str = "new"
-    outcome: Outcome = Outcome()
-    version: Version = NOTHING
+    outcome: ItemOutcome = ItemOutcome()
+    version: Version = NO_VERSION
     own: bool = False
     """Whether the outcome comes from a confirmation of this record rather than of its file."""
     person_id: str = ""
@@ -81,11 +81,11 @@ class Item:
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class RecordConfirmation:
     """A ``CFD`` record. ``void`` means it follows a ``CFH`` whose records must be ignored."""
 
     version: Version
-    outcome: Outcome
+    outcome: ItemOutcome
     position: int = 0
     record_type: str = ""
     person_id: str = ""
@@ -93,7 +93,7 @@ class Answer:
 
 
 @dataclass(frozen=True, slots=True)
-class FileAnswer:
+class FileConfirmation:
     """A ``CFH`` record and the totals of the lines under it. Counts are (loaded, of which warned, refused)."""
 
     version: Version
@@ -106,79 +106,79 @@ class FileAnswer:
 
 
 @dataclass(frozen=True, slots=True)
-class Whole:
+class ImpliedOutcome:
     """The outcome that a file confirmation implies for records with no confirmation of their own."""
 
-    outcome: Outcome
+    outcome: ItemOutcome
     version: Version
 
 
 @dataclass(slots=True)
-class Settled:
+class MatchResult:
     """The result of matching the confirmations for one reference in one file."""
 
-    items: list[Item] = field(default_factory=list)
+    items: list[SentItem] = field(default_factory=list)
     fates: dict[Version, Fate] = field(default_factory=dict)
     findings: set[tuple[Version, str]] = field(default_factory=set)
 
 
-def outcome_of(said: Said) -> Outcome:
+def parse_outcome(fields: CfdFields) -> ItemOutcome:
     """Return a record's outcome. Anything but success is a refusal, and only a success has an ID."""
-    if said.load_status == "SUCCESS":
-        return Outcome("confirmed", said.message_code, said.message_type == "WARNING", said.esr_record_id)
-    return Outcome("rejected", said.message_code)
+    if fields.load_status == "SUCCESS":
+        return ItemOutcome("confirmed", fields.message_code, fields.message_type == "WARNING", fields.esr_record_id)
+    return ItemOutcome("rejected", fields.message_code)
 
 
-def settle(items: Sequence[Item], answers: Sequence[Answer], whole: Whole | None) -> Settled:
+def match_confirmations(items: Sequence[SentItem], confirmations: Sequence[RecordConfirmation], implied: ImpliedOutcome | None) -> MatchResult:
     """Resolve the items of one reference in one file, given all confirmations of that reference and file."""
-    result = Settled()
-    matched: dict[int, list[Answer]] = {item.position: [] for item in items}
-    for answer in answers:
+    result = MatchResult()
+    matched: dict[int, list[RecordConfirmation]] = {item.position: [] for item in items}
+    for confirmation in confirmations:
         if not items:
-            result.fates[answer.version] = Fate.PARKED_NOTHING_SENT
-        elif answer.void:
-            result.fates[answer.version] = Fate.UNCHANGED
+            result.fates[confirmation.version] = Fate.PARKED_NOTHING_SENT
+        elif confirmation.void:
+            result.fates[confirmation.version] = Fate.UNCHANGED
         else:
-            _match(items, answer, matched, result)
-    result.items = [_settled(item, matched[item.position], whole, result) for item in items]
+            _match(items, confirmation, matched, result)
+    result.items = [_resolve_item(item, matched[item.position], implied, result) for item in items]
     return result
 
 
-def naming_others(items: Sequence[Item], answers: Sequence[Answer]) -> set[str]:
+def files_naming_others(items: Sequence[SentItem], confirmations: Sequence[RecordConfirmation]) -> set[str]:
     """Return the confirmation files that name a different person under these items' reference."""
-    return {answer.version.file for answer in answers if not answer.void and not _theirs(items, answer)}
+    return {confirmation.version.file for confirmation in confirmations if not confirmation.void and not _items_for_person(items, confirmation)}
 
 
-def _theirs(items: Sequence[Item], answer: Answer) -> list[Item]:
-    return [item for item in items if not answer.person_id or answer.person_id == item.person_id]
+def _items_for_person(items: Sequence[SentItem], confirmation: RecordConfirmation) -> list[SentItem]:
+    return [item for item in items if not confirmation.person_id or confirmation.person_id == item.person_id]
 
 
-def _match(items: Sequence[Item], answer: Answer, matched: Mapping[int, list[Answer]], result: Settled) -> None:
-    theirs = _theirs(items, answer)
-    typed = [item for item in theirs if answer.record_type in ("", item.record_type)]
+def _match(items: Sequence[SentItem], confirmation: RecordConfirmation, matched: Mapping[int, list[RecordConfirmation]], result: MatchResult) -> None:
+    person_items = _items_for_person(items, confirmation)
+    typed = [item for item in person_items if confirmation.record_type in ("", item.record_type)]
     if not typed:
-        result.findings.add((answer.version, C.C105 if theirs else C.C111))
-        result.fates[answer.version] = Fate.PARKED_NOTHING_SENT
+        result.findings.add((confirmation.version, C.C105 if person_items else C.C111))
+        result.fates[confirmation.version] = Fate.PARKED_NOTHING_SENT
         return
-    at_place = [item for item in typed if item.position == answer.position]
-    if not at_place:
-        result.findings.add((answer.version, C.C104))
-    item = at_place[0] if at_place else min(typed, key=lambda one: one.position)
-    matched[item.position].append(answer)
+    at_position = [item for item in typed if item.position == confirmation.position]
+    if not at_position:
+        result.findings.add((confirmation.version, C.C104))
+    item = at_position[0] if at_position else min(typed, key=lambda candidate: candidate.position)
+    matched[item.position].append(confirmation)
 
 
-def _settled(item: Item, answers: Sequence[Answer], whole: Whole | None, result: Settled) -> Item:
-    if not answers:
+def _resolve_item(item: SentItem, confirmations: Sequence[RecordConfirmation], implied: ImpliedOutcome | None, result: MatchResult) -> SentItem:
+    if not confirmations:
         # A resolved item never reopens, even if the profile has changed since.
-        return replace(item, outcome=whole.outcome, version=whole.version, own=False) if whole else item
-    ordered = sorted(answers, key=lambda one: (one.version.order, one.version.file))
+        return replace(item, outcome=implied.outcome, version=implied.version, own=False) if implied else item
+    ordered = sorted(confirmations, key=lambda entry: (entry.version.order, entry.version.file))
     first = ordered[0]
-    for before, answer in zip([None, *ordered], ordered, strict=False):
-        same = before is not None and before.outcome == answer.outcome
-        result.fates[answer.version] = Fate.UNCHANGED if same else Fate.SUPERSEDED
+    for before, confirmation in zip([None, *ordered], ordered, strict=False):
+        same = before is not None and before.outcome == confirmation.outcome
+        result.fates[confirmation.version] = Fate.UNCHANGED if same else Fate.SUPERSEDED
         if not same:
-            first = answer
-        if before is not None and (before.outcome.state, answer.outcome.state) == ("confirmed", "rejected"):
-            result.findings.add((answer.version, C.C106))
+            first = confirmation
+        if before is not None and (before.outcome.state, confirmation.outcome.state) == ("confirmed", "rejected"):
+            result.findings.add((confirmation.version, C.C106))
     result.fates[first.version] = Fate.APPLIED
     return replace(item, outcome=first.outcome, version=first.version, own=True)

@@ -13,7 +13,7 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations import locks
-from services.confirmations.domain import Key, Said, SaidOfFile
+from services.confirmations.domain import ItemKey, CfdFields, CfhFields
 from services.confirmations.schema import ANSWERS, CMC_FILES, FILE_ANSWERS, ITEMS
 from shared import events, records
 from shared.clock import LONDON
@@ -21,47 +21,47 @@ from shared.codes import MessageCode
 from shared.errors import RecordError
 from shared.records import Record
 
-CMC: Final = "cmc"
+CMC_STREAM: Final = "cmc"
 """The stream of confirmation files."""
 
 Row = dict[str, Any]
 
-_PAGE: Final = 1000
+_ROWS_PER_STATEMENT: Final = 1000
 """PostgreSQL accepts at most 32,767 parameters in a statement."""
 
 
-def answer_row(record: Record) -> tuple[Table, Row]:
+def confirmation_row(record: Record) -> tuple[Table, Row]:
     """Convert a confirmation record into a row. Raises RecordError if it is invalid."""
     version = record.version
     row: Row = {
         "vpd": record.message.vpd, "file": version.file, "line": version.line, "file_no": version.file_no,
     }  # fmt: skip
     if record.entity == "confirmation":
-        said = records.read(record, Said)
+        fields = records.read(record, CfdFields)
         return ANSWERS, row | {
-            "reference": said.echoed_reference,
-            "position": _number(said.record_position),
-            "record_type": said.confirmed_record_type,
-            "status": said.load_status,
-            "kind": said.message_type,
-            "code": said.message_code,
-            "esr_record_id": said.esr_record_id,
-            "person_id": said.person_id,
+            "reference": fields.echoed_reference,
+            "position": _parse_int(fields.record_position),
+            "record_type": fields.confirmed_record_type,
+            "status": fields.load_status,
+            "kind": fields.message_type,
+            "code": fields.message_code,
+            "esr_record_id": fields.esr_record_id,
+            "person_id": fields.person_id,
         }
     if record.entity == "confirmation_file":
-        head = records.read(record, SaidOfFile)
+        header = records.read(record, CfhFields)
         return FILE_ANSWERS, row | {
-            "sent_file": head.confirmed_file,
-            "status": head.file_status,
-            "code": head.message_code,
-            "success": _number(head.records_success),
-            "warned": _number(head.records_warning),
-            "failed": _number(head.records_failed),
+            "sent_file": header.confirmed_file,
+            "status": header.file_status,
+            "code": header.message_code,
+            "success": _parse_int(header.records_success),
+            "warned": _parse_int(header.records_warning),
+            "failed": _parse_int(header.records_failed),
         }
     raise RecordError(MessageCode.R903, f"{record.entity} is not a record that confirmations handles")
 
 
-async def save_answers(connection: AsyncConnection, rows: Sequence[tuple[Table, Row]]) -> None:
+async def save_confirmations(connection: AsyncConnection, rows: Sequence[tuple[Table, Row]]) -> None:
     """Store confirmations. A stored line never changes."""
     files = [{name: row[name] for name in ("vpd", "file", "file_no")} | {"prefix": 1} for _, row in rows]
     await insert_new(connection, CMC_FILES, files)
@@ -69,50 +69,50 @@ async def save_answers(connection: AsyncConnection, rows: Sequence[tuple[Table, 
         await insert_new(connection, table, [row for kind, row in rows if kind is table])
 
 
-async def save_complete(connection: AsyncConnection, said: Sequence[events.FileCompleted]) -> None:
+async def mark_files_complete(connection: AsyncConnection, completed: Sequence[events.FileCompleted]) -> None:
     """Record that every line of these confirmation files has been handled."""
     rows = {
-        (one.vpd, one.cause.file): {
-            "vpd": one.vpd, "file": one.cause.file, "file_no": one.cause.file_no, "prefix": 1, "complete": True
+        (event.vpd, event.cause.file): {
+            "vpd": event.vpd, "file": event.cause.file, "file_no": event.cause.file_no, "prefix": 1, "complete": True
         }
-        for one in said
+        for event in completed
     }  # fmt: skip
     if rows:
-        new = insert(CMC_FILES).values([rows[key] for key in sorted(rows)])
-        await connection.execute(new.on_conflict_do_update(index_elements=["vpd", "file"], set_={"complete": True}))
+        statement = insert(CMC_FILES).values([rows[key] for key in sorted(rows)])
+        await connection.execute(statement.on_conflict_do_update(index_elements=["vpd", "file"], set_={"complete": True}))
 
 
-async def save_items(connection: AsyncConnection, said: Iterable[tuple[events.CompletionSent, datetime]]) -> None:
+async def save_items(connection: AsyncConnection, sent: Iterable[tuple[events.CompletionSent, datetime]]) -> None:
     """Store and count items. Each event comes with its publish time, used if it has no ``sent_at``."""
-    rows: dict[Key, Row] = {}
-    for event, told in said:
-        rows.setdefault((event.vpd, event.sent_file, event.position), _item_row(event, told))
+    rows: dict[ItemKey, Row] = {}
+    for event, published_at in sent:
+        rows.setdefault((event.vpd, event.sent_file, event.position), _item_row(event, published_at))
     if not rows:
         return
-    await locks.sent_files(connection, {key[:2] for key in rows})
+    await locks.lock_sent_files(connection, {key[:2] for key in rows})
     counts: dict[tuple[str, str], Row] = {}
-    for row in await _new_items(connection, [rows[key] for key in sorted(rows)]):
-        held = counts.setdefault((row.vpd, row.sent_file), {"sent": 0, "at": row.sent_at, "on": row.sent_on})
-        held["sent"] += 1
-        held["at"], held["on"] = min(held["at"], row.sent_at), min(held["on"], row.sent_on)
+    for row in await _insert_items(connection, [rows[key] for key in sorted(rows)]):
+        totals = counts.setdefault((row.vpd, row.sent_file), {"sent": 0, "at": row.sent_at, "on": row.sent_on})
+        totals["sent"] += 1
+        totals["at"], totals["on"] = min(totals["at"], row.sent_at), min(totals["on"], row.sent_on)
     if counts:
         await connection.execute(
-            _COUNT,
+            _ADD_SENT_COUNTS,
             {
                 "vpd": [vpd for vpd, _ in counts],
                 "file": [file for _, file in counts],
-                **{name: [one[name] for one in counts.values()] for name in ("sent", "at", "on")},
+                **{name: [entry[name] for entry in counts.values()] for name in ("sent", "at", "on")},
             },
         )
 
 
-async def _new_items(connection: AsyncConnection, rows: Sequence[Row]) -> list[AnyRow[Any]]:
+async def _insert_items(connection: AsyncConnection, rows: Sequence[Row]) -> list[AnyRow[Any]]:
     """Insert items and return the new ones."""
     added: list[AnyRow[Any]] = []
-    for start in range(0, len(rows), _PAGE):
-        new = insert(ITEMS).values(rows[start : start + _PAGE]).on_conflict_do_nothing()
+    for start in range(0, len(rows), _ROWS_PER_STATEMENT):
+        statement = insert(ITEMS).values(rows[start : start + _ROWS_PER_STATEMENT]).on_conflict_do_nothing()
         added += await connection.execute(
-            new.returning(ITEMS.c.vpd, ITEMS.c.sent_file, ITEMS.c.sent_at, ITEMS.c.sent_on)
+            statement.returning(ITEMS.c.vpd, ITEMS.c.sent_file, ITEMS.c.sent_at, ITEMS.c.sent_on)
         )
     return added
 
@@ -121,14 +121,14 @@ async def insert_new(connection: AsyncConnection, table: Table, rows: Sequence[R
     """Insert rows that are not there yet, in key order."""
     names = [column.name for column in table.primary_key]
     ordered = sorted({tuple(row[name] for name in names): row for row in rows}.items())
-    for start in range(0, len(ordered), _PAGE):
-        page = [row for _, row in ordered[start : start + _PAGE]]
+    for start in range(0, len(ordered), _ROWS_PER_STATEMENT):
+        page = [row for _, row in ordered[start : start + _ROWS_PER_STATEMENT]]
         await connection.execute(insert(table).values(page).on_conflict_do_nothing())
 
 
-def _item_row(event: events.CompletionSent, told: datetime) -> Row:
-    said = datetime.fromisoformat(event.sent_at) if event.sent_at else told
-    sent_at = said.replace(tzinfo=LONDON) if said.tzinfo is None else said
+def _item_row(event: events.CompletionSent, published_at: datetime) -> Row:
+    timestamp = datetime.fromisoformat(event.sent_at) if event.sent_at else published_at
+    sent_at = timestamp.replace(tzinfo=LONDON) if timestamp.tzinfo is None else timestamp
     return {
         "vpd": event.vpd, "sent_file": event.sent_file, "position": event.position, "reference": event.reference,
         "person_id": event.person_id, "key": event.key, "competence_id": event.competence_id,
@@ -138,12 +138,12 @@ def _item_row(event: events.CompletionSent, told: datetime) -> Row:
     }  # fmt: skip
 
 
-def _number(said: str) -> int:
+def _parse_int(value: str) -> int:
     """Parse a numeric field, returning 0 if it is not a number."""
-    return int(said) if said.isascii() and said.isdigit() and len(said) <= 9 else 0
+    return int(value) if value.isascii() and value.isdigit() and len(value) <= 9 else 0
 
 
-_COUNT: Final = text(
+_ADD_SENT_COUNTS: Final = text(
     "UPDATE confirmations.sent_files f SET sent = f.sent + t.sent, sent_at = least(f.sent_at, t.at), "
     'sent_on = least(f.sent_on, t."on") FROM unnest(CAST(:vpd AS text[]), CAST(:file AS text[]), '
     "CAST(:sent AS int[]), CAST(:at AS timestamptz[]), CAST(:on AS date[])) "

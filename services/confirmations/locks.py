@@ -12,12 +12,12 @@ FileKey = tuple[str, str]
 """(trust, file name)."""
 
 
-async def sent_files(connection: AsyncConnection, files: Iterable[FileKey]) -> dict[FileKey, int]:
+async def lock_sent_files(connection: AsyncConnection, files: Iterable[FileKey]) -> dict[FileKey, int]:
     """Lock completion files, creating rows for new ones. Return each file's known item count."""
-    wanted = sorted(set(files))
-    if not wanted:
+    ordered = sorted(set(files))
+    if not ordered:
         return {}
-    columns = {"vpd": [vpd for vpd, _ in wanted], "file": [file for _, file in wanted]}
+    columns = {"vpd": [vpd for vpd, _ in ordered], "file": [file for _, file in ordered]}
     await connection.execute(_CREATE, columns)
     return {(row.vpd, row.sent_file): row.sent for row in await connection.execute(_LOCK, columns)}
 

@@ -14,6 +14,6 @@ def count_refusals(committed: Iterable[Message], metrics: Metrics) -> None:
     """Count the refusals among messages whose transaction is committed."""
     for message in committed:
         if message.type == _REJECTED:
-            said = events.decode(message.type, message.body)
-            if isinstance(said, events.CompletionRejected):
-                metrics.completions_refused.labels(said.vpd, said.code).inc()
+            event = events.decode(message.type, message.body)
+            if isinstance(event, events.CompletionRejected):
+                metrics.completions_refused.labels(event.vpd, event.code).inc()

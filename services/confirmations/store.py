@@ -6,31 +6,31 @@ from sqlalchemy import Row, literal, select, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations.ledger.figures import (
-    MOST,
+    MAX_PAGE_ROWS,
     count_by_state,
     count_refused,
     count_unmatched,
-    open_now,
-    repeated,
+    summarise_open,
+    was_resent,
 )
 from services.confirmations.schema import ITEMS, METADATA, SCHEMA
 
 __all__: Final = (
     "ITEMS",
     "METADATA",
-    "MOST",
+    "MAX_PAGE_ROWS",
     "SCHEMA",
-    "attention",
+    "attention_counts",
     "count_by_state",
     "count_refused",
     "count_unmatched",
-    "items",
-    "open_now",
-    "page",
+    "list_items",
+    "summarise_open",
+    "page_items",
 )
 
 
-def as_item(row: Row[Any]) -> dict[str, Any]:
+def item_json(row: Row[Any]) -> dict[str, Any]:
     """Return an item as JSON: what was sent, its state, and the confirmation line that determined it."""
     return {
         "sent": {
@@ -47,25 +47,25 @@ def as_item(row: Row[Any]) -> dict[str, Any]:
     }  # fmt: skip
 
 
-async def attention(connection: AsyncConnection, vpd: str) -> dict[str, int]:
+async def attention_counts(connection: AsyncConnection, vpd: str) -> dict[str, int]:
     """Return the numbers of open, overdue and unmatched confirmations, for reports."""
-    awaited = await open_now(connection, vpd)
+    awaited = await summarise_open(connection, vpd)
     unmatched = await count_unmatched(connection, vpd)
     return {"open": awaited["open"], "overdue": awaited["overdue"], "unmatched": unmatched}
 
 
-async def items(connection: AsyncConnection, vpd: str, state: str | None = None) -> list[dict[str, Any]]:
+async def list_items(connection: AsyncConnection, vpd: str, state: str | None = None) -> list[dict[str, Any]]:
     """Return the first items of a trust, by file and position."""
-    found, _ = await page(connection, vpd, {"state": state} if state else {})
-    return found
+    results, _ = await page_items(connection, vpd, {"state": state} if state else {})
+    return results
 
 
-async def page(
+async def page_items(
     connection: AsyncConnection,
     vpd: str,
-    asked: dict[str, str],
+    filters: dict[str, str],
     after: str = "",
-    limit: int = MOST,
+    limit: int = MAX_PAGE_ROWS,
     *,
     overdue: bool = False,
 ) -> tuple[list[dict[str, Any]], str]:
@@ -74,12 +74,12 @@ async def page(
     ``filters`` may hold state, sent_file, reference, person_id, key, code and change. ``overdue`` selects only items
     that ESR should have confirmed and that have not been resent.
     """
-    query = select(ITEMS).where(ITEMS.c.vpd == vpd, *(ITEMS.c[name] == said for name, said in asked.items()))
+    query = select(ITEMS).where(ITEMS.c.vpd == vpd, *(ITEMS.c[name] == value for name, value in filters.items()))
     if overdue:
-        query = query.where(ITEMS.c.state == "open", ITEMS.c.overdue_at.is_not(None), ~repeated())
+        query = query.where(ITEMS.c.state == "open", ITEMS.c.overdue_at.is_not(None), ~was_resent())
     if after:
         file, _, position = after.rpartition("~")
         query = query.where(tuple_(ITEMS.c.sent_file, ITEMS.c.position) > tuple_(literal(file), literal(int(position))))
     rows = list(await connection.execute(query.order_by(ITEMS.c.sent_file, ITEMS.c.position).limit(limit)))
-    last = f"{rows[-1].sent_file}~{rows[-1].position}" if len(rows) == limit else ""
-    return [as_item(row) for row in rows], last
+    cursor = f"{rows[-1].sent_file}~{rows[-1].position}" if len(rows) == limit else ""
+    return [item_json(row) for row in rows], cursor

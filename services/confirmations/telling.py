@@ -5,54 +5,54 @@ from typing import Final
 from sqlalchemy import select, tuple_, update
 
 from services.confirmations.schema import FILE_ANSWERS, ITEMS, METADATA
-from services.confirmations.settling.items import announce, announce_file
-from services.confirmations.settling.rows import as_item
-from shared.db.unit import Unit
-from shared.retelling.fates import fates_teller
-from shared.retelling.retelling import Teller
+from services.confirmations.settling.items import publish_item_outcome, publish_file_outcome
+from services.confirmations.settling.rows import row_to_item
+from shared.db.unit import UnitOfWork
+from shared.retelling.fates import create_outcome_publisher
+from shared.retelling.retelling import StatePublisher
 
-_APART: Final = "\x1f"
+_CURSOR_SEPARATOR: Final = "\x1f"
 
 
-async def tell_items(unit: Unit, vpd: str, after: str, limit: int) -> str:
+async def publish_items(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
     """Publish a page of item outcomes, ordered by file and position."""
     key = (ITEMS.c.sent_file, ITEMS.c.position)
     query = select(ITEMS).where(ITEMS.c.vpd == vpd, ITEMS.c.state.in_(("confirmed", "rejected")))
     if after:
-        query = query.where(tuple_(*key) > _place(after))
-    rows = (await unit.connection.execute(query.order_by(*key).limit(limit))).all()
+        query = query.where(tuple_(*key) > _parse_cursor(after))
+    rows = (await uow.connection.execute(query.order_by(*key).limit(limit))).all()
     for row in rows:
-        announce(unit, row, as_item(row), row.revision)
-    return f"{rows[-1].sent_file}{_APART}{rows[-1].position}" if len(rows) == limit else ""
+        publish_item_outcome(uow, row, row_to_item(row), row.revision)
+    return f"{rows[-1].sent_file}{_CURSOR_SEPARATOR}{rows[-1].position}" if len(rows) == limit else ""
 
 
-async def tell_files(unit: Unit, vpd: str, after: str, limit: int) -> str:
+async def publish_files(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
     """Publish a page of file confirmations, ordered by file and line."""
     key = (FILE_ANSWERS.c.file, FILE_ANSWERS.c.line)
     query = select(FILE_ANSWERS).where(FILE_ANSWERS.c.vpd == vpd, FILE_ANSWERS.c.known)
     if after:
-        query = query.where(tuple_(*key) > _place(after))
-    rows = (await unit.connection.execute(query.order_by(*key).limit(limit))).all()
+        query = query.where(tuple_(*key) > _parse_cursor(after))
+    rows = (await uow.connection.execute(query.order_by(*key).limit(limit))).all()
     for row in rows:
-        announce_file(unit, row)
-    return f"{rows[-1].file}{_APART}{rows[-1].line}" if len(rows) == limit else ""
+        publish_file_outcome(uow, row)
+    return f"{rows[-1].file}{_CURSOR_SEPARATOR}{rows[-1].line}" if len(rows) == limit else ""
 
 
-async def tell_overdue(unit: Unit, vpd: str, after: str, limit: int) -> str:
+async def reset_overdue(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
     """Clear the overdue marks so that the monitor, which publishes each item once, publishes them again."""
     late = (ITEMS.c.vpd == vpd) & (ITEMS.c.state == "open") & ITEMS.c.overdue_at.is_not(None)
-    await unit.connection.execute(update(ITEMS).where(late).values(overdue_at=None))
+    await uow.connection.execute(update(ITEMS).where(late).values(overdue_at=None))
     return ""
 
 
-def _place(after: str) -> tuple[str, int]:
-    file, _, number = after.partition(_APART)
+def _parse_cursor(after: str) -> tuple[str, int]:
+    file, _, number = after.partition(_CURSOR_SEPARATOR)
     return file, int(number)
 
 
-TELLERS: Final[dict[str, Teller]] = {
-    "answers": tell_items,
-    "file-answers": tell_files,
-    "overdue": tell_overdue,
-    "fates": fates_teller("confirmations", METADATA),
+PUBLISHERS: Final[dict[str, StatePublisher]] = {
+    "answers": publish_items,
+    "file-answers": publish_files,
+    "overdue": reset_overdue,
+    "fates": create_outcome_publisher("confirmations", METADATA),
 }

@@ -11,36 +11,36 @@ import structlog
 from sqlalchemy import Row, and_, func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.confirmations.deadlines import due_at, overdue_upto
-from services.confirmations.intake import CMC
+from services.confirmations.deadlines import due_at, latest_overdue_day
+from services.confirmations.intake import CMC_STREAM
 from services.confirmations.ledger import figures
 from services.confirmations.schema import ITEMS
 from shared import events
 from shared.config import TrustConfig
-from shared.db.unit import Unit, Work
+from shared.db.unit import UnitOfWork, UnitOfWorkFactory
 from shared.metrics.registry import Metrics
 
-MOST: Final = 500
+BATCH_SIZE: Final = 500
 """Events published in one transaction."""
 
 log = structlog.get_logger(__name__)
 
 
-class Watch:
+class ConfirmationMonitor:
     """Monitors every trust's confirmation deadlines and anomalies."""
 
-    def __init__(self, work: Work, trusts: Sequence[TrustConfig], patience: float = 0.0) -> None:
+    def __init__(self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], grace_seconds: float = 0.0) -> None:
         """``grace_seconds`` delays reporting an anomaly, because the matching item may still be in transit."""
         self._work = work
         self._trusts: Mapping[str, TrustConfig] = {trust.vpd: trust for trust in trusts}
-        self._patience = patience
-        self._measured: datetime | None = None
+        self._grace_seconds = grace_seconds
+        self._metrics_updated_at: datetime | None = None
 
     async def run(self) -> int:
         """Publish overdue items and anomalies. Return the number processed."""
-        told = await self._overdue(tuple(self._trusts)) + await self._unfit()
-        await self._measure()
-        return told
+        published = await self._publish_overdue(tuple(self._trusts)) + await self._publish_anomalies()
+        await self._update_metrics()
+        return published
 
     async def check(self, vpd: str, day: date) -> Mapping[str, int]:
         """Publish overdue items, then count the open and overdue items due by the end of ``day``.
@@ -50,28 +50,28 @@ class Watch:
         trust = self._trusts.get(vpd)
         if trust is None:
             return {"open": 0, "overdue": 0}
-        while await self._overdue((vpd,)):
+        while await self._publish_overdue((vpd,)):
             pass
         end = datetime.combine(day, datetime.max.time(), self._work.clock.now().tzinfo)
-        upto = overdue_upto(trust.calendar, trust.completions.answer_days, end)
+        upto = latest_overdue_day(trust.calendar, trust.completions.answer_days, end)
         async with self._work.reading() as connection:
-            return await _open_upto(connection, vpd, upto)
+            return await _count_open_until(connection, vpd, upto)
 
-    async def _overdue(self, vpds: Sequence[str]) -> int:
+    async def _publish_overdue(self, vpds: Sequence[str]) -> int:
         now = self._work.clock.now()
         upto = {
-            vpd: overdue_upto(self._trusts[vpd].calendar, self._trusts[vpd].completions.answer_days, now)
+            vpd: latest_overdue_day(self._trusts[vpd].calendar, self._trusts[vpd].completions.answer_days, now)
             for vpd in vpds
         }
-        said = {vpd: day for vpd, day in upto.items() if day is not None}
-        async with self._work.unit() as unit:
-            columns = {"vpd": list(said), "upto": list(said.values()), "now": now, "most": MOST}
-            rows = list(await unit.connection.execute(_OVERDUE, columns))
+        cutoffs = {vpd: day for vpd, day in upto.items() if day is not None}
+        async with self._work.unit() as uow:
+            columns = {"vpd": list(cutoffs), "upto": list(cutoffs.values()), "now": now, "most": BATCH_SIZE}
+            rows = list(await uow.connection.execute(_OVERDUE, columns))
             for row in rows:
-                self._announce(unit, row)
+                self._emit_overdue(uow, row)
         return len(rows)
 
-    def _announce(self, unit: Unit, row: Row[Any]) -> None:
+    def _emit_overdue(self, uow: UnitOfWork, row: Row[Any]) -> None:
         trust = self._trusts[row.vpd]
         due = due_at(trust.calendar, trust.completions.answer_days, row.sent_on)
         event = events.ConfirmationOverdue(
@@ -79,60 +79,60 @@ class Watch:
             sent_file=row.sent_file, position=row.position, change=row.change, sent_at=row.sent_at.isoformat(),
             due_at=due.isoformat() if due else "",
         )  # fmt: skip
-        unit.emit(event, row.sent_file, row.position)
+        uow.emit(event, row.sent_file, row.position)
 
-    async def _unfit(self) -> int:
+    async def _publish_anomalies(self) -> int:
         """Record confirmations that still match nothing, then publish every unresolved, unpublished anomaly."""
-        limits = {"patience": self._patience, "most": MOST}
-        async with self._work.unit() as unit:
-            found = [await unit.connection.execute(statement, limits) for statement in (_UNFIT_HEADS, _UNFIT)]
-            rows = list(await unit.connection.execute(_UNTOLD, limits))
+        limits = {"patience": self._grace_seconds, "most": BATCH_SIZE}
+        async with self._work.unit() as uow:
+            results = [await uow.connection.execute(statement, limits) for statement in (_FLAG_UNMATCHED_HEADERS, _FLAG_UNMATCHED_RECORDS)]
+            rows = list(await uow.connection.execute(_CLAIM_UNPUBLISHED, limits))
             for row in rows:
-                _announce_unmatched(unit, row)
-        return len(rows) + sum(max(one.rowcount, 0) for one in found)
+                _emit_unmatched(uow, row)
+        return len(rows) + sum(max(result.rowcount, 0) for result in results)
 
-    async def _measure(self) -> None:
+    async def _update_metrics(self) -> None:
         """Set the gauges, once a minute."""
         now = self._work.clock.now().replace(second=0, microsecond=0)
-        if self._measured == now:
+        if self._metrics_updated_at == now:
             return
         async with self._work.reading() as connection:
-            at_work = await figures.at_work(connection, tuple(self._trusts))
+            active_vpds = await figures.active_trusts(connection, tuple(self._trusts))
             for vpd in self._trusts:
-                if vpd in at_work:
-                    await measure(connection, vpd, self._work.clock.now(), self._work.metrics)
+                if vpd in active_vpds:
+                    await set_gauges(connection, vpd, self._work.clock.now(), self._work.metrics)
                 else:
                     self._work.metrics.completions_overdue.labels(vpd).set(0)
                     self._work.metrics.completions_oldest_open_seconds.labels(vpd).set(0)
                     self._work.metrics.confirmations_unmatched.labels(vpd).set(0)
-        self._measured = now
+        self._metrics_updated_at = now
 
 
-async def measure(connection: AsyncConnection, vpd: str, now: datetime, metrics: Metrics) -> None:
+async def set_gauges(connection: AsyncConnection, vpd: str, now: datetime, metrics: Metrics) -> None:
     """Set a trust's gauges."""
-    open_items = await figures.open_now(connection, vpd)
+    open_items = await figures.summarise_open(connection, vpd)
     metrics.completions_overdue.labels(vpd).set(open_items["overdue"])
     oldest = open_items["oldest"]
     metrics.completions_oldest_open_seconds.labels(vpd).set((now - oldest).total_seconds() if oldest else 0)
     metrics.confirmations_unmatched.labels(vpd).set(await figures.count_unmatched(connection, vpd))
 
 
-async def _open_upto(connection: AsyncConnection, vpd: str, upto: date | None) -> dict[str, int]:
+async def _count_open_until(connection: AsyncConnection, vpd: str, upto: date | None) -> dict[str, int]:
     """Count the open items sent on or before a date, and how many of them were reported overdue."""
     if upto is None:
         return {"open": 0, "overdue": 0}
-    mine = and_(ITEMS.c.vpd == vpd, ITEMS.c.state == "open", ITEMS.c.sent_on <= upto)
-    query = select(func.count(), figures.number_of(ITEMS.c.overdue_at.is_not(None))).where(mine)
+    condition = and_(ITEMS.c.vpd == vpd, ITEMS.c.state == "open", ITEMS.c.sent_on <= upto)
+    query = select(func.count(), figures.count_where(ITEMS.c.overdue_at.is_not(None))).where(condition)
     number, overdue = (await connection.execute(query)).one()
     return {"open": number, "overdue": overdue}
 
 
-def _announce_unmatched(unit: Unit, row: Row[Any]) -> None:
+def _emit_unmatched(uow: UnitOfWork, row: Row[Any]) -> None:
     event = events.ConfirmationUnmatched(
-        vpd=row.vpd, cause=events.Cause(CMC, row.file, row.file_no), line=row.line, reason=row.reason,
+        vpd=row.vpd, cause=events.Cause(CMC_STREAM, row.file, row.file_no), line=row.line, reason=row.reason,
         reference=row.reference, sent_file=row.sent_file, position=row.position or 0,
     )  # fmt: skip
-    unit.emit(event, row.file, row.line, row.reason)
+    uow.emit(event, row.file, row.line, row.reason)
     log.warning("an answer of ESR is odd", vpd=row.vpd, file=row.file, line=row.line, code=row.reason)
 
 
@@ -146,7 +146,7 @@ _OVERDUE: Final = text(
     "WHERE (i.vpd, i.sent_file, i.position) = (d.vpd, d.sent_file, d.position) RETURNING i.*"
 )
 
-_UNFIT_HEADS: Final = text(
+_FLAG_UNMATCHED_HEADERS: Final = text(
     "WITH odd AS MATERIALIZED (SELECT h.vpd, h.file, h.line FROM confirmations.file_answers h "
     "JOIN confirmations.cmc_files c USING (vpd, file) WHERE c.complete AND NOT h.known AND NOT h.told "
     "AND NOT EXISTS (SELECT FROM confirmations.sent_files s WHERE (s.vpd, s.sent_file) = (h.vpd, h.sent_file) "
@@ -157,7 +157,7 @@ _UNFIT_HEADS: Final = text(
     "SELECT vpd, file, line, 'C101', file_no, '', sent_file, true FROM marked ON CONFLICT DO NOTHING"
 )
 
-_UNFIT: Final = text(
+_FLAG_UNMATCHED_RECORDS: Final = text(
     "WITH odd AS MATERIALIZED (SELECT a.vpd, a.file, a.line FROM confirmations.answers a "
     "JOIN confirmations.cmc_files c USING (vpd, file) LEFT JOIN confirmations.sent_files s "
     "ON (s.vpd, s.sent_file) = (a.vpd, a.sent_file) WHERE c.complete AND NOT a.fits AND NOT a.told "
@@ -170,7 +170,7 @@ _UNFIT: Final = text(
     "m.file_no, m.reference, m.sent_file, true FROM marked m ON CONFLICT DO NOTHING"
 )
 
-_UNTOLD: Final = text(
+_CLAIM_UNPUBLISHED: Final = text(
     "WITH o AS MATERIALIZED (SELECT n.vpd, n.file, n.line, n.reason, a.position "
     "FROM confirmations.findings n JOIN confirmations.cmc_files c USING (vpd, file) "
     "LEFT JOIN confirmations.answers a ON (a.vpd, a.file, a.line) = (n.vpd, n.file, n.line) "

@@ -8,31 +8,31 @@ from fastapi import APIRouter, Depends, HTTPException, Request, Response
 
 from services.console import audit, store
 from services.console.dead_letters import actions
-from services.console.dead_letters.actions import Operator
-from services.console.dead_letters.age import Watch
-from services.console.dead_letters.checking import Schemas
-from services.console.dead_letters.grouping import groups
-from services.console.dead_letters.search import Search, Selection, page
-from services.console.dead_letters.showing import history
+from services.console.dead_letters.actions import DeadLetterCommands
+from services.console.dead_letters.age import AgeMonitor
+from services.console.dead_letters.checking import RecordValidator
+from services.console.dead_letters.grouping import list_groups_by_cause
+from services.console.dead_letters.search import Search, Selection, list_page
+from services.console.dead_letters.showing import to_edit_history
 from shared.contracts import dead_letters as contract
 from shared.contracts.base import Reason
-from shared.db.engine import Reader
-from shared.db.unit import Work
+from shared.db.engine import TrustReader
+from shared.db.unit import UnitOfWorkFactory
 from shared.json_types import Json
 from shared.service.routing import Vpd, handle
 
 
-def make_router(reader: Reader, work: Work, schemas: Schemas | None = None, watch: Watch | None = None) -> APIRouter:
+def make_router(reader: TrustReader, work: UnitOfWorkFactory, schemas: RecordValidator | None = None, watch: AgeMonitor | None = None) -> APIRouter:
     """Return the routes. Those of bulk replays and discards are in ``runs.api``."""
-    router = APIRouter(tags=["dead letters"], dependencies=[Depends(storable)])
-    schemas = schemas or Schemas()
-    _add_lists(router, reader, work, watch or Watch(work, ()))
+    router = APIRouter(tags=["dead letters"], dependencies=[Depends(reject_nul_characters)])
+    schemas = schemas or RecordValidator()
+    _add_lists(router, reader, work, watch or AgeMonitor(work, ()))
     _add_bulk_actions(router, work, schemas)
     _add_letter(router, reader, work, schemas)
     return router
 
 
-def _add_lists(router: APIRouter, reader: Reader, work: Work, watch: Watch) -> None:
+def _add_lists(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory, watch: AgeMonitor) -> None:
     @handle(router, contract.LIST_LETTERS)
     async def list_letters(vpd: Vpd, request: Request, response: Response, query: contract.LetterQuery) -> list[Json]:
         """List the dead letters that pass every filter, by file and line.
@@ -43,109 +43,109 @@ def _add_lists(router: APIRouter, reader: Reader, work: Work, watch: Watch) -> N
         filters = query.model_dump(exclude={"state", "after", "limit"})
         search = Search(state=None if query.state == "any" else query.state, **filters)
         async with reader.trust(vpd) as connection:
-            rows = await page(connection, vpd, search, work.clock.now(), after=query.after, limit=query.limit)
+            rows = await list_page(connection, vpd, search, work.clock.now(), after=query.after, limit=query.limit)
         if len(rows) == query.limit:
             response.headers["Link"] = f'<{request.url.include_query_params(after=rows[-1].id)}>; rel="next"'
-        return [actions.summary(row) for row in rows]
+        return [actions.to_summary(row) for row in rows]
 
     @handle(router, contract.LIST_GROUPS)
     async def list_groups(vpd: Vpd, query: contract.GroupQuery) -> list[Json]:
         """Group dead letters by code, queue and type, largest group first, with what to do."""
         async with reader.trust(vpd) as connection:
-            return await groups(connection, vpd, query.state)
+            return await list_groups_by_cause(connection, vpd, query.state)
 
     @handle(router, contract.GET_ALARM)
     async def get_alarm(vpd: Vpd) -> Json:
         """Show the age of the oldest open dead letter that is not on hold, and whether it is too old."""
         async with reader.trust(vpd) as connection:
-            return await watch.alarm(connection, vpd)
+            return await watch.get_alarm(connection, vpd)
 
     @handle(router, contract.LIST_ACTIONS)
     async def list_actions(vpd: Vpd, query: contract.ActionQuery) -> list[Json]:
         """List the actions on a trust's dead letters, on one of them or on one run, oldest first."""
         async with reader.trust(vpd) as connection:
-            return await audit.read(connection, vpd, **dict(query))
+            return await audit.list_actions(connection, vpd, **dict(query))
 
 
-def _add_bulk_actions(router: APIRouter, work: Work, schemas: Schemas) -> None:
+def _add_bulk_actions(router: APIRouter, work: UnitOfWorkFactory, schemas: RecordValidator) -> None:
     @handle(router, contract.ASSIGN_LETTERS)
     async def assign_letters(vpd: Vpd, body: contract.AssignRequest) -> Json:
         """Assign dead letters to a person."""
-        operator = Operator(work, body.who, schemas)
+        operator = DeadLetterCommands(work, body.who, schemas)
         return {"letters": await operator.assign(vpd, to_selection(body), body.assignee, body.why)}
 
     @handle(router, contract.HOLD_LETTERS)
     async def hold_letters(vpd: Vpd, body: contract.HoldRequest) -> Json:
         """Prevent replays until a given time, or end the hold."""
         until = body.until.astimezone(UTC) if body.until else None
-        return {"letters": await Operator(work, body.who, schemas).hold(vpd, to_selection(body), until, body.why)}
+        return {"letters": await DeadLetterCommands(work, body.who, schemas).hold(vpd, to_selection(body), until, body.why)}
 
     @handle(router, contract.ADD_NOTE)
     async def add_note(vpd: Vpd, body: contract.LetterSelection) -> Json:
         """Add ``why`` as a note to dead letters."""
-        return {"letters": await Operator(work, body.who, schemas).note(vpd, to_selection(body), body.why)}
+        return {"letters": await DeadLetterCommands(work, body.who, schemas).note(vpd, to_selection(body), body.why)}
 
     @handle(router, contract.LINK_TICKET)
     async def link_ticket(vpd: Vpd, body: contract.LinkRequest) -> Json:
         """Link dead letters to a ticket."""
-        return {"letters": await Operator(work, body.who, schemas).link(vpd, to_selection(body), body.ticket, body.why)}
+        return {"letters": await DeadLetterCommands(work, body.who, schemas).link(vpd, to_selection(body), body.ticket, body.why)}
 
 
-def _add_letter(router: APIRouter, reader: Reader, work: Work, schemas: Schemas) -> None:
+def _add_letter(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory, schemas: RecordValidator) -> None:
     LetterId = Annotated[str, Depends(_create_id_resolver(reader))]  # noqa: N806 - a type
 
     @handle(router, contract.GET_LETTER)
     async def get_letter(vpd: Vpd, letter: LetterId) -> Json:
         """Show a dead letter with its values masked, and its current validation errors."""
         async with reader.trust(vpd) as connection:
-            row = await store.find(connection, vpd, letter)
+            row = await store.find_letter(connection, vpd, letter)
         if row is None:
             raise HTTPException(404, "no such dead letter in this trust")
-        return actions.detail(row, reveal=False, schemas=schemas)
+        return actions.to_detail(row, reveal=False, schemas=schemas)
 
     @handle(router, contract.LIST_EDITS)
     async def list_edits(vpd: Vpd, letter: LetterId) -> list[Json]:
         """List the edits of a dead letter, with values masked. The original record is never deleted."""
         async with reader.trust(vpd) as connection:
-            row = await store.find(connection, vpd, letter)
+            row = await store.find_letter(connection, vpd, letter)
             if row is None:
                 raise HTTPException(404, "no such dead letter in this trust")
-            return history(row, await store.edits(connection, vpd, letter), reveal=False)
+            return to_edit_history(row, await store.list_edits(connection, vpd, letter), reveal=False)
 
     @handle(router, contract.REPLAY_LETTER)
     async def replay_letter(vpd: Vpd, letter: LetterId, body: Reason) -> Json:
         """Send the record back to its queue. It is ``resolved`` once its line has a final outcome."""
-        await Operator(work, body.who, schemas).replay(vpd, letter, body.why)
+        await DeadLetterCommands(work, body.who, schemas).replay(vpd, letter, body.why)
         return {"id": letter, "state": "replayed"}
 
     @handle(router, contract.DISCARD_LETTER)
     async def discard_letter(vpd: Vpd, letter: LetterId, body: Reason) -> Json:
         """Close a dead letter without replaying it."""
-        await Operator(work, body.who, schemas).discard(vpd, letter, body.why)
+        await DeadLetterCommands(work, body.who, schemas).discard(vpd, letter, body.why)
         return {"id": letter, "state": "discarded"}
 
     @handle(router, contract.REOPEN_LETTER)
     async def reopen_letter(vpd: Vpd, letter: LetterId, body: Reason) -> Json:
         """Reopen a discarded dead letter."""
-        await Operator(work, body.who, schemas).undo(vpd, letter, body.why)
+        await DeadLetterCommands(work, body.who, schemas).undo(vpd, letter, body.why)
         return {"id": letter, "state": "open"}
 
     @handle(router, contract.EDIT_LETTER)
     async def edit_letter(vpd: Vpd, letter: LetterId, body: contract.EditRequest) -> Json:
         """Change the record's columns before a replay. An edit that adds a validation error is refused."""
-        return await Operator(work, body.who, schemas).edit(vpd, letter, body.columns, body.why, body.edits)
+        return await DeadLetterCommands(work, body.who, schemas).edit(vpd, letter, body.columns, body.why, body.edits)
 
     @handle(router, contract.EDIT_AND_REPLAY_LETTER)
     async def edit_and_replay_letter(vpd: Vpd, letter: LetterId, body: contract.EditRequest) -> Json:
         """Edit and replay in one step. Neither happens if the record would still be invalid."""
-        return await Operator(work, body.who, schemas).edit_and_replay(vpd, letter, body.columns, body.why, body.edits)
+        return await DeadLetterCommands(work, body.who, schemas).edit_and_replay(vpd, letter, body.columns, body.why, body.edits)
 
 
-def _create_id_resolver(reader: Reader) -> Callable[[str, str], Awaitable[str]]:
+def _create_id_resolver(reader: TrustReader) -> Callable[[str, str], Awaitable[str]]:
     async def resolve_id(vpd: Vpd, letter: str) -> str:
         """Expand an unambiguous prefix, as commands print it, to the full ID."""
         async with reader.trust(vpd) as connection:
-            rows = await store.starting_with(connection, vpd, letter)
+            rows = await store.find_by_prefix(connection, vpd, letter)
         return str(rows[0].id) if len(rows) == 1 else letter
 
     return resolve_id
@@ -156,7 +156,7 @@ def to_selection(body: contract.LetterSelection) -> Selection:
     return Selection(ids=tuple(body.ids), search=Search(**dict(body.match)) if body.match else None)
 
 
-async def storable(request: Request) -> None:
+async def reject_nul_characters(request: Request) -> None:
     """Refuse a URL with a NUL in it, which PostgreSQL cannot store."""
     values = (*request.path_params.values(), *request.query_params.values())
     if any("\0" in str(value) for value in values):

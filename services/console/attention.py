@@ -8,63 +8,63 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.notices.health import failing_channels
-from shared.attention.matters import Matter, What
+from shared.attention.matters import Issue, IssueKind
 from shared.config import TrustConfig
-from shared.service.component import Attention, Context
+from shared.service.component import IssueReader, Context
 
-COUNTED: Final = 10_000
+MAX_COUNTED: Final = 10_000
 """The count of a trust's dead letters stops here, because a higher number would not change what to do."""
 
 
-Faults = Callable[[], Mapping[str, Sequence[str]]]
+SettingsErrors = Callable[[], Mapping[str, Sequence[str]]]
 """Returns the errors in the settings, by trust."""
 
 
-def matters_with(faults: Faults, unserved: Callable[[], Sequence[Matter]] = tuple) -> Attention:
+def create_issue_check(get_errors: SettingsErrors, unserved: Callable[[], Sequence[Issue]] = tuple) -> IssueReader:
     """Return the console's issue check, which also covers the settings that all services share.
 
     Its result always includes ``unserved``, whichever trusts are requested.
     """
 
-    async def check(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:
-        errors = faults()
-        invalid = [Matter(trust.vpd, What.SETTINGS, len(errors[trust.vpd])) for trust in trusts if trust.vpd in errors]
-        return [*await matters(connection, trusts, now), *invalid, *unserved()]
+    async def check(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
+        errors = get_errors()
+        invalid = [Issue(trust.vpd, IssueKind.SETTINGS, len(errors[trust.vpd])) for trust in trusts if trust.vpd in errors]
+        return [*await list_issues(connection, trusts, now), *invalid, *unserved()]
 
     return check
 
 
-def list_unserved_matters(context: Context) -> list[Matter]:
+def list_unserved_issues(context: Context) -> list[Issue]:
     """Return the issues of no served trust: trusts that were removed, new ones with errors, errors of no trust."""
     errors = context.faults()
-    of_trusts = {vpd: texts for vpd, texts in errors.items() if vpd.isdecimal()}
-    attributed = {error for texts in of_trusts.values() for error in texts}
+    by_trust = {vpd: texts for vpd, texts in errors.items() if vpd.isdecimal()}
+    attributed = {error for texts in by_trust.values() for error in texts}
     unattributed = {error for texts in errors.values() for error in texts} - attributed
     issues = [
-        *(Matter(vpd, What.TRUST_REMOVED, 1, since=at, latest=at) for vpd, at in context.removals().items()),
-        *(Matter(vpd, What.SETTINGS, len(texts)) for vpd, texts in of_trusts.items()),
-        Matter("", What.SETTINGS, len(unattributed)),
+        *(Issue(vpd, IssueKind.TRUST_REMOVED, 1, since=at, latest=at) for vpd, at in context.removals().items()),
+        *(Issue(vpd, IssueKind.SETTINGS, len(texts)) for vpd, texts in by_trust.items()),
+        Issue("", IssueKind.SETTINGS, len(unattributed)),
     ]
     return [issue for issue in issues if issue.number and context.config.trust(issue.vpd) is None]
 
 
-async def matters(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:
+async def list_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
     """Return open dead letters that are not on hold, replays that wait or were halted, and failing channels."""
-    rows = await connection.execute(_MATTERS, {"vpd": [trust.vpd for trust in trusts], "now": now})
-    issues = [Matter(row.vpd, What(row.what), row.number, row.code, row.since, row.latest) for row in rows]
+    rows = await connection.execute(_ISSUES, {"vpd": [trust.vpd for trust in trusts], "now": now})
+    issues = [Issue(row.vpd, IssueKind(row.what), row.number, row.code, row.since, row.latest) for row in rows]
     return [*issues, *await failing_channels(connection, trusts, now)]
 
 
-_MATTERS: Final = text(f"""
-SELECT t.vpd, '{What.DEAD_LETTERS}' AS what, '' AS code, l.number, l.since, l.latest
+_ISSUES: Final = text(f"""
+SELECT t.vpd, '{IssueKind.DEAD_LETTERS}' AS what, '' AS code, l.number, l.since, l.latest
 FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
     SELECT count(*) AS number, min(o.first_at) AS since, max(o.first_at) AS latest FROM (
         SELECT d.first_at FROM console.dead_letters d WHERE d.vpd = t.vpd AND d.state = 'open'
-            AND (d.hold_until IS NULL OR d.hold_until <= :now) ORDER BY d.first_at LIMIT {COUNTED}
+            AND (d.hold_until IS NULL OR d.hold_until <= :now) ORDER BY d.first_at LIMIT {MAX_COUNTED}
     ) o
 ) l WHERE l.number > 0
 UNION ALL
-SELECT o.vpd, '{What.REPLAYS}', o.state, count(*), min(o.changed_at), max(o.changed_at)
+SELECT o.vpd, '{IssueKind.REPLAYS}', o.state, count(*), min(o.changed_at), max(o.changed_at)
 FROM console.operations o
 WHERE o.vpd = ANY(CAST(:vpd AS text[])) AND o.state IN ('proposed', 'halted') GROUP BY o.vpd, o.state
 """)  # noqa: S608 - made of constants

@@ -15,7 +15,7 @@ from shared.service.request_context import get_display_name
 
 
 @dataclass(frozen=True, slots=True)
-class Deed:
+class DeadLetterAction:
     """An operator's action. ``operation`` is 0 outside a bulk operation. No field contains record values."""
 
     who: str
@@ -27,24 +27,24 @@ class Deed:
     after: Mapping[str, Any] = field(default_factory=dict)
 
 
-async def write(connection: AsyncConnection, vpd: str, moment: datetime, deeds: Sequence[tuple[str, Deed]]) -> None:
+async def record_actions(connection: AsyncConnection, vpd: str, now: datetime, entries: Sequence[tuple[str, DeadLetterAction]]) -> None:
     """Store actions, each with its dead letter's id. An empty id means a bulk operation as a whole."""
-    if deeds:
-        about = {
-            "letter": [letter for letter, _ in deeds],
-            "who": [deed.who for _, deed in deeds],
-            "display_name": [get_display_name(deed.who) for _, deed in deeds],
-            "action": [deed.action for _, deed in deeds],
-            "why": [deed.why for _, deed in deeds],
-            "columns": [_json(deed.columns) for _, deed in deeds],
-            "operation": [deed.operation for _, deed in deeds],
-            "before": [_json(deed.before) for _, deed in deeds],
-            "after": [_json(deed.after) for _, deed in deeds],
+    if entries:
+        params = {
+            "letter": [letter for letter, _ in entries],
+            "who": [entry.who for _, entry in entries],
+            "display_name": [get_display_name(entry.who) for _, entry in entries],
+            "action": [entry.action for _, entry in entries],
+            "why": [entry.why for _, entry in entries],
+            "columns": [_encode_json(entry.columns) for _, entry in entries],
+            "operation": [entry.operation for _, entry in entries],
+            "before": [_encode_json(entry.before) for _, entry in entries],
+            "after": [_encode_json(entry.after) for _, entry in entries],
         }
-        await connection.execute(_WRITE, {"vpd": vpd, "at": moment, "credential": get_credential()} | about)
+        await connection.execute(_WRITE, {"vpd": vpd, "at": now, "credential": get_credential()} | params)
 
 
-async def read(
+async def list_actions(
     connection: AsyncConnection, vpd: str, *, letter: str = "", operation: int = 0, after: int = 0, limit: int = 100
 ) -> list[dict[str, Any]]:
     """Return the actions of a trust, a dead letter or an operation, oldest first, after number ``after``."""
@@ -72,8 +72,8 @@ async def read(
     ]
 
 
-def _json(said: object) -> str:
-    return msgspec.json.encode(said).decode()
+def _encode_json(value: object) -> str:
+    return msgspec.json.encode(value).decode()
 
 
 _WRITE: Final = text(

@@ -7,17 +7,17 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
-from services.console.identity import staff_hash
-from services.console.schema import DEEDS
+from services.console.identity import hash_staff_number
+from services.console.schema import AUDIT_EVENTS
 from shared.audit import AuditEntry, append_outcome
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.message import Message
 
 
 class AuditStore:
     """Adds entries to ``console.deeds``."""
 
-    def __init__(self, work: Work) -> None:
+    def __init__(self, work: UnitOfWorkFactory) -> None:
         self._work = work
 
     async def record(self, entry: AuditEntry) -> None:
@@ -36,9 +36,9 @@ class AuditStore:
 async def _insert_entry(connection: AsyncConnection, entry: AuditEntry, service: str) -> None:
     subject = entry.subject
     if entry.person_ids:
-        key = await store.staff_key(connection, entry.vpd)
-        subject = " ".join(staff_hash(key, entry.vpd, person_id) for person_id in entry.person_ids)
-    row = insert(DEEDS).values(
+        key = await store.get_or_create_staff_key(connection, entry.vpd)
+        subject = " ".join(hash_staff_number(key, entry.vpd, person_id) for person_id in entry.person_ids)
+    row = insert(AUDIT_EVENTS).values(
         vpd=entry.vpd,
         at=entry.at,
         who=entry.who,

@@ -13,15 +13,15 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, Literal
 
-from shared.choices import LetterState
+from shared.choices import DeadLetterState
 from shared.errors import DecisionError
 
-Kind = Literal["replay", "discard"]
+OperationKind = Literal["replay", "discard"]
 OperationState = Literal["collecting", "proposed", "planned", "running", "paused", "halted", "stopped", "done"]
 
-STATES: Final[tuple[LetterState, ...]] = ("open", "replayed", "resolved", "discarded")
+STATES: Final[tuple[DeadLetterState, ...]] = ("open", "replayed", "resolved", "discarded")
 
-ALIVE: Final = ("collecting", "proposed", "planned", "running", "paused", "halted")
+ACTIVE_STATES: Final = ("collecting", "proposed", "planned", "running", "paused", "halted")
 """States of an operation that has not ended."""
 
 
@@ -32,16 +32,16 @@ class DeadLetterError(DecisionError):
 
 
 @dataclass(frozen=True, slots=True)
-class Letter:
+class DeadLetter:
     """A stored dead letter. It must not be replayed before ``hold_until``."""
 
     id: str
-    state: LetterState
+    state: DeadLetterState
     replay: int
     hold_until: datetime | None = None
 
 
-def check_replay(letter: Letter, now: datetime | None = None) -> None:
+def check_replay(letter: DeadLetter, now: datetime | None = None) -> None:
     """Raise DeadLetterError unless the letter can be replayed; ``now`` decides whether it is still held."""
     if letter.state != "open":
         raise DeadLetterError(f"dead letter {letter.id} is {letter.state}; only an open one can be replayed")
@@ -50,113 +50,113 @@ def check_replay(letter: Letter, now: datetime | None = None) -> None:
         raise DeadLetterError(f"dead letter {letter.id} is held until {until}; end the hold first")
 
 
-def check_discard(letter: Letter) -> None:
+def check_discard(letter: DeadLetter) -> None:
     """Raise DeadLetterError unless the letter can be discarded."""
     if letter.state != "open":
         raise DeadLetterError(f"dead letter {letter.id} is {letter.state}; only an open one can be discarded")
 
 
-def check_undo(letter: Letter) -> None:
+def check_undo(letter: DeadLetter) -> None:
     """Raise DeadLetterError unless the letter was discarded."""
     if letter.state != "discarded":
         raise DeadLetterError(f"dead letter {letter.id} is {letter.state}; only a discarded one can be opened again")
 
 
-def check_edit(letter: Letter) -> None:
+def check_edit(letter: DeadLetter) -> None:
     """Raise DeadLetterError unless the letter's record can be edited."""
     if letter.state != "open":
         raise DeadLetterError(f"dead letter {letter.id} is {letter.state}; only an open one can be edited")
 
 
 @dataclass(frozen=True, slots=True)
-class Operation:
+class BulkOperation:
     """The state of a bulk replay or discard. ``who`` created it."""
 
     id: int
-    kind: Kind
+    kind: OperationKind
     state: OperationState
     who: str
     total: int
     approver: str = ""
 
 
-def large(kind: Kind, total: int, *, replays_alone: int, discards_alone: int) -> bool:
+def needs_approval(kind: OperationKind, total: int, *, replays_alone: int, discards_alone: int) -> bool:
     """Whether this many dead letters need a second person's approval."""
     return total > (replays_alone if kind == "replay" else discards_alone)
 
 
-def same_person(one: str, other: str) -> bool:
+def is_same_person(name: str, other: str) -> bool:
     """Whether two names are the same, ignoring case and spacing."""
-    return " ".join(one.split()).casefold() == " ".join(other.split()).casefold()
+    return " ".join(name.split()).casefold() == " ".join(other.split()).casefold()
 
 
-def check_approve(operation: Operation, who: str) -> None:
+def check_approve(operation: BulkOperation, who: str) -> None:
     """Raise DeadLetterError unless ``who`` may approve, which the proposer may not."""
-    _only(operation, "approved", "proposed")
-    if same_person(operation.who, who):
+    _require_state(operation, "approved", "proposed")
+    if is_same_person(operation.who, who):
         raise DeadLetterError(
             f"operation {operation.id} was proposed by {operation.who}; somebody else must approve it"
         )
 
 
-def check_start(operation: Operation) -> None:
+def check_start(operation: BulkOperation) -> None:
     """Raise DeadLetterError unless the operation may start."""
     if operation.state == "proposed":
         raise DeadLetterError(
             f"operation {operation.id} is about {operation.total} letters; a second person must approve it first"
         )
-    _only(operation, "started", "planned")
+    _require_state(operation, "started", "planned")
 
 
-def check_pause(operation: Operation) -> None:
+def check_pause(operation: BulkOperation) -> None:
     """Raise DeadLetterError unless the operation is running."""
-    _only(operation, "paused", "running")
+    _require_state(operation, "paused", "running")
 
 
-def check_resume(operation: Operation) -> None:
+def check_resume(operation: BulkOperation) -> None:
     """Raise DeadLetterError unless the operation was paused or halted by itself."""
-    _only(operation, "resumed", "paused", "halted")
+    _require_state(operation, "resumed", "paused", "halted")
 
 
-def check_stop(operation: Operation) -> None:
+def check_stop(operation: BulkOperation) -> None:
     """Raise DeadLetterError when the operation has ended."""
-    _only(operation, "stopped", *ALIVE)
+    _require_state(operation, "stopped", *ACTIVE_STATES)
 
 
-def check_reverse(operation: Operation) -> None:
+def check_reverse(operation: BulkOperation) -> None:
     """Raise DeadLetterError unless this is a finished discard. A replay cannot be undone."""
     if operation.kind != "discard":
         raise DeadLetterError(f"operation {operation.id} is a replay; what was sent cannot be taken back")
-    _only(operation, "undone", "done", "stopped")
+    _require_state(operation, "undone", "done", "stopped")
 
 
-def _only(operation: Operation, verb: str, *states: OperationState) -> None:
+def _require_state(operation: BulkOperation, verb: str, *states: OperationState) -> None:
     if operation.state not in states:
         raise DeadLetterError(
             f"operation {operation.id} is {operation.state}; only one that is {' or '.join(states)} can be {verb}"
         )
 
 
-def too_many_failed(*, failed: int, told: int, waiting: int, forgiven: int, allowed_percent: int, canary: int) -> bool:
+def should_halt(*, failed: int, finished: int, waiting: int, forgiven: int, allowed_percent: int, canary: int) -> bool:
     """Whether more of a run's finished records have failed than is allowed.
 
     This is decided only once ``canary`` records have finished, or all that were sent, so that one early failure does
     not halt a large run. Failures from before an operator resumed the run are not counted.
     """
-    known, counted = told - forgiven, failed - forgiven
+    known, counted = finished - forgiven, failed - forgiven
     if known < canary and waiting:
         return False
     return counted > 0 and counted * 100 > known * allowed_percent
 
 
-def next_stage(stage: str, place: int, stage_end: int, total: int, canary: int) -> tuple[str, int]:
+def next_stage(stage: str, position: int, stage_end: int, total: int, canary: int) -> tuple[str, int]:
     """Return the stage that follows a successful one, and the position at which it ends.
 
     Each ramp stage doubles: after a canary of 5 it goes to 15, 35, 75 and so on. Beyond a tenth of the total, or a
     thousand records, the rest is sent in one stage, under the rate limit.
     """
     step = 2 * max(stage_end, canary, 1)
-    end = place + step
+    end = position + step
     if end >= total or (stage == "ramp" and step > max(total // 10, canary)) or step > 1_000:
         return "rest", total
     return "ramp", end

@@ -4,7 +4,7 @@ from pydantic import Field
 from pydantic_settings import BaseSettings, SettingsConfigDict
 
 
-class Limits(BaseSettings):
+class DeadLetterLimits(BaseSettings):
     """Settings for dead letters; docs/dead-letters.md explains them."""
 
     model_config = SettingsConfigDict(env_prefix="ESRBRIDGE_DEAD_", extra="ignore", frozen=True)

@@ -14,13 +14,13 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
 from services.console.dead_letters import showing
-from services.console.identity import STAFF as NUMBERS
-from services.console.identity import staff_hash
-from services.console.schema import DEEDS, LETTERS, STAFF
+from services.console.identity import STAFF_NUMBER_FIELDS as NUMBERS
+from services.console.identity import hash_staff_number
+from services.console.schema import AUDIT_EVENTS, LETTERS, STAFF
 from shared.clock import Clock
-from shared.db.engine import Reader
-from shared.db.unit import Work
-from shared.person_file import FOR_EVER
+from shared.db.engine import TrustReader
+from shared.db.unit import UnitOfWorkFactory
+from shared.person_file import KEPT_INDEFINITELY
 
 SERVICES: Final = ("people", "competency", "outbound", "confirmations", "ingest")
 """The services to query, in the order in which they appear in the export."""
@@ -36,20 +36,20 @@ NOT_INCLUDED: Final = (
 )
 
 Section = dict[str, Any]
-Ask = Callable[[str], Awaitable[list[Section]]]
+FetchSections = Callable[[str], Awaitable[list[Section]]]
 """Returns one service's data about the person."""
 
 
-async def whole(ask: Ask, reader: Reader, clock: Clock, vpd: str, person_id: str) -> dict[str, Any]:
+async def build_export(fetch: FetchSections, reader: TrustReader, clock: Clock, vpd: str, person_id: str) -> dict[str, Any]:
     """Return the export: ``vpd``, ``person_id``, ``made_at``, ``services`` and ``not_included``.
 
     Exceptions from ``fetch`` propagate.
     """
-    told = await asyncio.gather(*(ask(service) for service in SERVICES))
-    parts = dict(zip(SERVICES, told, strict=True))
+    results = await asyncio.gather(*(fetch(service) for service in SERVICES))
+    parts = dict(zip(SERVICES, results, strict=True))
     async with reader.trust(vpd) as connection:
-        letters = await letters_about(connection, vpd, {person_id, *numbers_of(parts["people"])})
-    services = [{"service": name, "sections": found} for name, found in (*parts.items(), ("console", letters)) if found]
+        letters = await export_dead_letters(connection, vpd, {person_id, *list_staff_numbers(parts["people"])})
+    services = [{"service": name, "sections": sections} for name, sections in (*parts.items(), ("console", letters)) if sections]
     return {
         "vpd": vpd,
         "person_id": person_id,
@@ -59,93 +59,93 @@ async def whole(ask: Ask, reader: Reader, clock: Clock, vpd: str, person_id: str
     }
 
 
-async def handed_out(
-    work: Work, reader: Reader, ask: Ask, vpd: str, person_id: str, who: str, why: str
+async def export_and_audit(
+    work: UnitOfWorkFactory, reader: TrustReader, fetch: FetchSections, vpd: str, person_id: str, who: str, why: str
 ) -> dict[str, Any]:
     """Return the export, and record who requested it and why. Exceptions from ``fetch`` propagate."""
     async with work.engine.begin() as connection:
-        subject = staff_hash(await store.staff_key(connection, vpd), vpd, person_id)
-    file = await whole(ask, reader, work.clock, vpd, person_id)
+        subject = hash_staff_number(await store.get_or_create_staff_key(connection, vpd), vpd, person_id)
+    file = await build_export(fetch, reader, work.clock, vpd, person_id)
     async with work.engine.begin() as connection:
-        said = {"vpd": vpd, "at": datetime.now(UTC), "who": who, "subject": subject, "column": "", "why": why}
-        await connection.execute(insert(DEEDS).values(said | {"deed": "downloaded a person's file (json)"}))
+        entry = {"vpd": vpd, "at": datetime.now(UTC), "who": who, "subject": subject, "column": "", "why": why}
+        await connection.execute(insert(AUDIT_EVENTS).values(entry | {"deed": "downloaded a person's file (json)"}))
     return file
 
 
-def numbers_of(said: Sequence[Section]) -> set[str]:
+def list_staff_numbers(sections: Sequence[Section]) -> set[str]:
     """Return the person's staff numbers other than the person ID."""
-    rows = (row for one in said if one["name"] == "facts" for row in one["rows"])
+    rows = (row for section in sections if section["name"] == "facts" for row in section["rows"])
     values = (row["data"].get(name) for row in rows for name in NUMBERS if isinstance(row.get("data"), Mapping))
     return {value for value in values if isinstance(value, str) and value.strip()}
 
 
-async def letters_about(connection: AsyncConnection, vpd: str, numbers: set[str]) -> list[Section]:
+async def export_dead_letters(connection: AsyncConnection, vpd: str, numbers: set[str]) -> list[Section]:
     """Return the dead letters that contain any of these staff numbers, as received and after each edit."""
-    key = await store.known_staff_key(connection, vpd)
-    hashes = sorted({staff_hash(key, vpd, one) for one in numbers})
+    key = await store.get_staff_key(connection, vpd)
+    hashes = sorted({hash_staff_number(key, vpd, number) for number in numbers})
     about = select(STAFF.c.letter).where(STAFF.c.vpd == vpd, STAFF.c.hash.in_(hashes))
-    found = select(LETTERS).where(LETTERS.c.vpd == vpd, LETTERS.c.id.in_(about))
-    rows = (await connection.execute(found.order_by(LETTERS.c.file_no, LETTERS.c.line, LETTERS.c.id))).all()
+    query = select(LETTERS).where(LETTERS.c.vpd == vpd, LETTERS.c.id.in_(about))
+    rows = (await connection.execute(query.order_by(LETTERS.c.file_no, LETTERS.c.line, LETTERS.c.id))).all()
     letters, edits = [], []
     for row in rows:
-        letters.append(showing.summary(row) | {"record": _body(store.original_of(row).body)})
-        for edit in await store.edits(connection, vpd, row.id):
-            said = {"letter": row.id, "number": edit.number, "at": edit.at.isoformat(), "record": _body(edit.body)}
-            edits.append(said | {"columns": edit.columns})
+        letters.append(showing.to_summary(row) | {"record": _decode_body(store.decode_original(row).body)})
+        for edit in await store.list_edits(connection, vpd, row.id):
+            entry = {"letter": row.id, "number": edit.number, "at": edit.at.isoformat(), "record": _decode_body(edit.body)}
+            edits.append(entry | {"columns": edit.columns})
     sections = (
         ("dead_letters", "records about the person that failed, as received", letters),
         ("edits", "what operators made of them", edits),
     )
-    return [{"name": name, "about": about, "kept": FOR_EVER, "rows": rows} for name, about, rows in sections if rows]
+    return [{"name": name, "about": about, "kept": KEPT_INDEFINITELY, "rows": rows} for name, about, rows in sections if rows]
 
 
-def flat(row: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, str]]:
+def flatten(row: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, str]]:
     """Yield a row's non-empty values, each with its path."""
     for name, value in row.items():
-        here = f"{path}.{name}" if path else name
+        value_path = f"{path}.{name}" if path else name
         if isinstance(value, Mapping):
-            yield from flat(value, here)
+            yield from flatten(value, value_path)
         elif isinstance(value, list):
-            yield from flat({str(place): one for place, one in enumerate(value, 1)}, here)
+            yield from flatten({str(index): item for index, item in enumerate(value, 1)}, value_path)
         elif value not in (None, ""):
-            yield here, value if isinstance(value, str) else json.dumps(value)
+            yield value_path, value if isinstance(value, str) else json.dumps(value)
 
 
-def rows_of(file: Mapping[str, Any]) -> Iterator[tuple[str, str, int, str, str]]:
+def iter_values(file: Mapping[str, Any]) -> Iterator[tuple[str, str, int, str, str]]:
     """Yield every value of an export as service, section, row number, name and value."""
     for service in file["services"]:
         for section in service["sections"]:
             for number, row in enumerate(section["rows"], 1):
-                for name, value in flat(row):
+                for name, value in flatten(row):
                     yield service["service"], section["name"], number, name, value
 
 
-def counted(file: Mapping[str, Any]) -> list[dict[str, Any]]:
+def summarise_export(file: Mapping[str, Any]) -> list[dict[str, Any]]:
     """Return the export without values: each section's row count and field names."""
     return [
         {
             "service": service["service"],
             "sections": [
                 {
-                    "name": one["name"],
-                    "about": one["about"],
-                    "kept": one["kept"],
-                    "rows": len(one["rows"]),
-                    "names": sorted({name for row in one["rows"] for name, _ in flat(row)}),
+                    "name": section["name"],
+                    "about": section["about"],
+                    "kept": section["kept"],
+                    "rows": len(section["rows"]),
+                    "names": sorted({name for row in section["rows"] for name, _ in flatten(row)}),
                 }
-                for one in service["sections"]
+                for section in service["sections"]
             ],
         }
         for service in file["services"]
     ]
 
 
-def name_of(file: Mapping[str, Any], kind: str, today: datetime) -> str:
+def make_file_name(file: Mapping[str, Any], kind: str, today: datetime) -> str:
     """Return a download name that reveals nothing about the person."""
     return f"person-{file['vpd']}-{today:%Y%m%d-%H%M%S}.{kind}"
 
 
-def _body(body: bytes) -> Any:  # noqa: ANN401 - JSON
+def _decode_body(body: bytes) -> Any:  # noqa: ANN401 - JSON
     try:
         return json.loads(body)
     except ValueError:

@@ -4,7 +4,7 @@ from collections.abc import Awaitable, Callable
 
 from fastapi import APIRouter, Depends, HTTPException
 
-from services.console.api import storable
+from services.console.api import reject_nul_characters
 from services.console.peers import SERVICES
 from shared.contracts import common
 from shared.contracts import console as contract
@@ -13,17 +13,17 @@ from shared.network.service_client import ServiceClient, ServiceError
 from shared.service.routing import Vpd, handle
 
 
-def make_retelling_router(client: ServiceClient) -> APIRouter:
+def make_full_resync_router(client: ServiceClient) -> APIRouter:
     """Return the routes."""
-    router = APIRouter(tags=["telling again"], dependencies=[Depends(storable)])
+    router = APIRouter(tags=["telling again"], dependencies=[Depends(reject_nul_characters)])
 
     @handle(router, contract.GET_FULL_RESYNC)
-    async def standing(vpd: Vpd) -> contract.ResyncStatus:
+    async def get_full_resync(vpd: Vpd) -> contract.ResyncStatus:
         """List what each service still has to republish."""
         return await _call_all_services(vpd, lambda service: client.call(common.GET_RESYNC.on(service).at(vpd)))
 
     @handle(router, contract.START_FULL_RESYNC)
-    async def ask(vpd: Vpd, said: Reason) -> contract.ResyncStatus:
+    async def start_full_resync(vpd: Vpd, said: Reason) -> contract.ResyncStatus:
         """Bring a trust to the state that its facts imply, after the broker has lost messages.
 
         Every service republishes its state, and the records of incomplete files are sent again. Nothing is done twice

@@ -30,9 +30,9 @@ METADATA: Final = MetaData(schema=SCHEMA)
 OUTBOX: Final = tables.outbox(METADATA)
 LINE_FATES: Final = tables.line_fates(METADATA)
 
-BESIDE: Final = ("assignee", "hold_until")
+INCLUDED_COLUMNS: Final = ("assignee", "hold_until")
 """Columns included in indexes, so that assigned or held dead letters are skipped without being read."""
-BESIDE_SOME: Final = ("cause", "first_at", "hold_until")
+NARROW_INCLUDED_COLUMNS: Final = ("cause", "first_at", "hold_until")
 """The same for the indexes by assignee and by ticket."""
 
 LETTERS: Final = Table(
@@ -68,10 +68,10 @@ LETTERS: Final = Table(
     Column("outcome", Text, nullable=False, server_default="", comment="what became of its line in the end"),
     Index("dead_letters_by_state", "vpd", "state", "code", "file_no", "line", "id"),
     Index("dead_letters_by_line", "vpd", "file", "line"),
-    Index("dead_letters_by_place", "vpd", "state", "file_no", "line", "id", postgresql_include=BESIDE),
-    Index("dead_letters_by_age", "vpd", "state", "first_at", "id", postgresql_include=BESIDE),
-    Index("dead_letters_by_cause", "vpd", "state", "cause", "file_no", "line", "id", postgresql_include=BESIDE),
-    Index("dead_letters_by_cause_age", "vpd", "state", "cause", "first_at", "id", postgresql_include=BESIDE),
+    Index("dead_letters_by_place", "vpd", "state", "file_no", "line", "id", postgresql_include=INCLUDED_COLUMNS),
+    Index("dead_letters_by_age", "vpd", "state", "first_at", "id", postgresql_include=INCLUDED_COLUMNS),
+    Index("dead_letters_by_cause", "vpd", "state", "cause", "file_no", "line", "id", postgresql_include=INCLUDED_COLUMNS),
+    Index("dead_letters_by_cause_age", "vpd", "state", "cause", "first_at", "id", postgresql_include=INCLUDED_COLUMNS),
     Index(
         "dead_letters_by_assignee",
         "vpd",
@@ -80,7 +80,7 @@ LETTERS: Final = Table(
         "file_no",
         "line",
         "id",
-        postgresql_include=BESIDE_SOME,
+        postgresql_include=NARROW_INCLUDED_COLUMNS,
         postgresql_where=text("assignee <> ''"),
     ),
     Index(
@@ -91,7 +91,7 @@ LETTERS: Final = Table(
         "file_no",
         "line",
         "id",
-        postgresql_include=BESIDE_SOME,
+        postgresql_include=NARROW_INCLUDED_COLUMNS,
         postgresql_where=text("ticket <> ''"),
     ),
     Index("dead_letters_held", "vpd", "hold_until", postgresql_where=text("hold_until IS NOT NULL")),
@@ -204,16 +204,16 @@ KEYS: Final = Table(
     Column("key", LargeBinary, nullable=False, comment="of the hashes of this trust's staff numbers"),
 )
 
-MATTERS: Final = notices.matters(METADATA)
+ISSUES: Final = notices.issues(METADATA)
 NIGHTS: Final = notices.nights(METADATA)
 """Only earlier releases use it."""
 NIGHT_ISSUES: Final = needs.night_issues(METADATA)
 ACKNOWLEDGEMENTS: Final = needs.acknowledgements(METADATA)
-TOLD: Final = notices.told(METADATA)
-NOTICES: Final = notices.notices(METADATA)
+NOTIFIED: Final = notices.notified(METADATA)
+NOTICES: Final = notices.notifications(METADATA)
 FAILING_RECIPIENTS: Final = notices.failing_recipients(METADATA)
 
 SESSIONS: Final = web.sessions(METADATA)
 SIGN_INS: Final = web.sign_ins(METADATA)
 ATTEMPTS: Final = web.attempts(METADATA)
-DEEDS: Final = web.deeds(METADATA)
+AUDIT_EVENTS: Final = web.deeds(METADATA)

@@ -10,8 +10,8 @@ from sqlalchemy import ARRAY, Column, Row, Text, TextClause, cast, func, insert,
 from sqlalchemy.dialects.postgresql import insert as upsert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.dead_letters.checking import Schemas
-from services.console.identity import Identity, identify, new_key
+from services.console.dead_letters.checking import RecordValidator
+from services.console.identity import SearchHashes, compute_search_hashes, generate_key
 from services.console.schema import ACTIONS, EDITS, ITEMS, KEYS, LETTERS, METADATA, SCHEMA, STAFF
 from shared.accounting import LineFate
 from shared.db.bulk import build_bulk_insert
@@ -25,51 +25,51 @@ AnyRow = Row[*tuple[Any, ...]]
 _UNPACK: Final = msgspec.msgpack.Decoder(Message)
 
 
-def cause_of(code: str, queue: str, type_: str) -> str:
+def make_cause(code: str, queue: str, type_: str) -> str:
     """Return the key by which dead letters are grouped."""
     return f"{code}:{queue}:{type_}"
 
 
-async def staff_key(connection: AsyncConnection, vpd: str) -> bytes:
+async def get_or_create_staff_key(connection: AsyncConnection, vpd: str) -> bytes:
     """Return a trust's key for hashing staff numbers, creating it on first use."""
-    found = await connection.scalar(select(KEYS.c.key).where(KEYS.c.vpd == vpd))
-    if found is None:
-        await connection.execute(upsert(KEYS).values(vpd=vpd, key=new_key()).on_conflict_do_nothing())
-        found = await connection.scalar(select(KEYS.c.key).where(KEYS.c.vpd == vpd))
-    return bytes(found or b"")
+    key = await connection.scalar(select(KEYS.c.key).where(KEYS.c.vpd == vpd))
+    if key is None:
+        await connection.execute(upsert(KEYS).values(vpd=vpd, key=generate_key()).on_conflict_do_nothing())
+        key = await connection.scalar(select(KEYS.c.key).where(KEYS.c.vpd == vpd))
+    return bytes(key or b"")
 
 
-async def known_staff_key(connection: AsyncConnection, vpd: str) -> bytes:
+async def get_staff_key(connection: AsyncConnection, vpd: str) -> bytes:
     """Return a trust's key on a read-only connection. A trust without one has no dead letters."""
     return bytes(await connection.scalar(select(KEYS.c.key).where(KEYS.c.vpd == vpd)) or b"\0")
 
 
-async def find(connection: AsyncConnection, vpd: str, letter: str, *, lock: bool = False) -> AnyRow | None:
+async def find_letter(connection: AsyncConnection, vpd: str, letter: str, *, lock: bool = False) -> AnyRow | None:
     """Return one dead letter, optionally locked for update."""
     query = select(LETTERS).where(LETTERS.c.vpd == vpd, LETTERS.c.id == letter)
     return (await connection.execute(query.with_for_update() if lock else query)).first()
 
 
-async def locked(
+async def lock_letters(
     connection: AsyncConnection, vpd: str, letters: Iterable[str], columns: Sequence[Column[Any]] = tuple(LETTERS.c)
 ) -> dict[str, AnyRow]:
     """Lock dead letters in id order, as everywhere, and return the given columns by id."""
-    given = func.unnest(cast(sorted(letters), ARRAY(Text))).table_valued("id").render_derived(name="given")
-    each = select(*columns).where(LETTERS.c.vpd == vpd, LETTERS.c.id == given.c.id).with_for_update().lateral("each")
-    return {row.id: row for row in await connection.execute(select(each).select_from(given.join(each, true())))}
+    requested = func.unnest(cast(sorted(letters), ARRAY(Text))).table_valued("id").render_derived(name="given")
+    each = select(*columns).where(LETTERS.c.vpd == vpd, LETTERS.c.id == requested.c.id).with_for_update().lateral("each")
+    return {row.id: row for row in await connection.execute(select(each).select_from(requested.join(each, true())))}
 
 
-async def starting_with(connection: AsyncConnection, vpd: str, letter: str) -> Sequence[AnyRow]:
+async def find_by_prefix(connection: AsyncConnection, vpd: str, letter: str) -> Sequence[AnyRow]:
     """Return the dead letter with this id, or up to two whose id starts with it.
 
     This is a range scan, because under row-level security a LIKE pattern cannot use an index.
     """
     query = select(LETTERS).where(LETTERS.c.vpd == vpd, LETTERS.c.id >= letter).order_by(LETTERS.c.id).limit(2)
-    found = [row for row in await connection.execute(query) if row.id.startswith(letter)]
-    return found[:1] if found and found[0].id == letter else found
+    rows = [row for row in await connection.execute(query) if row.id.startswith(letter)]
+    return rows[:1] if rows and rows[0].id == letter else rows
 
 
-async def listing(connection: AsyncConnection, vpd: str, *, state: str = "open", code: str = "") -> Sequence[AnyRow]:
+async def list_letters(connection: AsyncConnection, vpd: str, *, state: str = "open", code: str = "") -> Sequence[AnyRow]:
     """Return all of a trust's dead letters in one state, oldest file and line first; for pages see ``search``."""
     query = select(LETTERS).where(LETTERS.c.vpd == vpd, LETTERS.c.state == state)
     if code:
@@ -84,21 +84,21 @@ async def count_by_code(connection: AsyncConnection, vpd: str) -> dict[str, int]
     return {row.code: row.number for row in await connection.execute(query.group_by(LETTERS.c.code))}
 
 
-def these(vpd: str, letters: Iterable[str]) -> TextClause:
+def match_ids(vpd: str, letters: Iterable[str]) -> TextClause:
     """Return a condition that matches these dead letters, for statements on that table alone."""
-    return _THESE.bindparams(vpd=vpd, letters=list(letters))
+    return _MATCH_IDS.bindparams(vpd=vpd, letters=list(letters))
 
 
-async def change(connection: AsyncConnection, vpd: str, letters: Sequence[str], values: Mapping[str, Any]) -> None:
+async def update_letters(connection: AsyncConnection, vpd: str, letters: Sequence[str], values: Mapping[str, Any]) -> None:
     """Change letters; the caller holds their locks."""
-    await connection.execute(update(LETTERS).where(these(vpd, letters)).values(values))
+    await connection.execute(update(LETTERS).where(match_ids(vpd, letters)).values(values))
 
 
-async def set_edited(
+async def save_edit(
     connection: AsyncConnection,
     row: AnyRow,
     body: bytes,
-    found: Identity,
+    hashes: SearchHashes,
     **edit: Any,  # noqa: ANN401 - columns of the edit
 ) -> None:
     """Store an edited body beside the original and all earlier edits.
@@ -106,114 +106,114 @@ async def set_edited(
     The dead letter can then be found by both its old and its new staff numbers.
     """
     await connection.execute(insert(EDITS).values(vpd=row.vpd, letter=row.id, number=row.edits + 1, body=body, **edit))
-    await find_by(connection, [(row.vpd, one, row.id) for one in found.staff])
-    staff = sorted({*row.staff, *found.staff})
-    values = {"edited": body, "edits": row.edits + 1, "staff": staff, "subject": found.subject}
-    await change(connection, row.vpd, [row.id], values)
+    await add_staff_hashes(connection, [(row.vpd, staff_hash_value, row.id) for staff_hash_value in hashes.staff])
+    staff = sorted({*row.staff, *hashes.staff})
+    values = {"edited": body, "edits": row.edits + 1, "staff": staff, "subject": hashes.subject}
+    await update_letters(connection, row.vpd, [row.id], values)
 
 
-async def edits(connection: AsyncConnection, vpd: str, letter: str) -> Sequence[AnyRow]:
+async def list_edits(connection: AsyncConnection, vpd: str, letter: str) -> Sequence[AnyRow]:
     """Return every edit of a letter, oldest first."""
     query = select(EDITS).where(EDITS.c.vpd == vpd, EDITS.c.letter == letter).order_by(EDITS.c.number)
     return (await connection.execute(query)).all()
 
 
-async def concerned(
-    connection: AsyncConnection, said: Sequence[tuple[FileKey, tuple[int, int, int, int]]]
+async def lock_for_outcomes(
+    connection: AsyncConnection, published: Sequence[tuple[FileKey, tuple[int, int, int, int]]]
 ) -> Sequence[AnyRow]:
     """Lock and return the dead letters whose lines are in these outcome ranges, except finally resolved ones.
 
     Rows have ``vpd``, ``id``, ``file``, ``line``, ``state`` and ``fate``.
     """
-    ranges = [one for _, one in said]
-    found = await connection.execute(
-        _CONCERNED,
+    ranges = [span for _, span in published]
+    result = await connection.execute(
+        _SELECT_BY_RANGE,
         {
-            "vpd": [file[0] for file, _ in said],
-            "file": [file[1] for file, _ in said],
-            "first": [one[0] for one in ranges],
-            "last": [one[1] for one in ranges],
-            "fate": [one[2] for one in ranges],
-            "revision": [one[3] for one in ranges],
+            "vpd": [file[0] for file, _ in published],
+            "file": [file[1] for file, _ in published],
+            "first": [span[0] for span in ranges],
+            "last": [span[1] for span in ranges],
+            "fate": [span[2] for span in ranges],
+            "revision": [span[3] for span in ranges],
         },
     )
-    if not (letters := found.all()):
+    if not (letters := result.all()):
         return letters
     vpds, ids, fates, revisions = (list(column) for column in zip(*letters, strict=True))
-    asked = {"vpd": vpds, "id": ids, "fate": fates, "revision": revisions}
-    return (await connection.execute(_LOCKED, asked)).all()
+    params = {"vpd": vpds, "id": ids, "fate": fates, "revision": revisions}
+    return (await connection.execute(_LOCKED, params)).all()
 
 
-async def resolve(connection: AsyncConnection, settled: Sequence[tuple[str, str, LineFate]], moment: datetime) -> None:
+async def resolve_letters(connection: AsyncConnection, resolved: Sequence[tuple[str, str, LineFate]], now: datetime) -> None:
     """Resolve dead letters, given as ``(trust, id, outcome)``. The caller holds their locks."""
-    alike = defaultdict(list)
-    for vpd, letter, fate in settled:
-        alike[vpd, fate.fate.group].append(letter)
-    for (vpd, outcome), letters in sorted(alike.items()):
-        await change(connection, vpd, letters, {"state": "resolved", "outcome": outcome, "closed_at": moment})
-        sent = _SENT.bindparams(vpd=vpd, letters=letters)
-        await connection.execute(update(ITEMS).where(sent).values(state=outcome, at=moment))
+    by_outcome = defaultdict(list)
+    for vpd, letter, fate in resolved:
+        by_outcome[vpd, fate.fate.group].append(letter)
+    for (vpd, outcome), letters in sorted(by_outcome.items()):
+        await update_letters(connection, vpd, letters, {"state": "resolved", "outcome": outcome, "closed_at": now})
+        sent = _MATCH_SENT_ITEMS.bindparams(vpd=vpd, letters=letters)
+        await connection.execute(update(ITEMS).where(sent).values(state=outcome, at=now))
 
 
-async def describe_some(connection: AsyncConnection, schemas: Schemas, limit: int = 200) -> int:
+async def backfill_causes(connection: AsyncConnection, schemas: RecordValidator, limit: int = 200) -> int:
     """Fill in the cause of dead letters that an earlier release stored without one; return how many."""
     rows = (await connection.execute(_UNDESCRIBED, {"rows": limit})).all()
     for row in rows:
-        message = message_of(row)
-        found = identify(await staff_key(connection, row.vpd), message, schemas.own_key(message))
-        cause = cause_of(row.code, row.queue, row.type)
-        values = {"cause": cause, "staff": list(found.staff), "subject": found.subject}
-        await change(connection, row.vpd, [row.id], values)
-        await find_by(connection, [(row.vpd, one, row.id) for one in found.staff])
+        message = decode_current(row)
+        hashes = compute_search_hashes(await get_or_create_staff_key(connection, row.vpd), message, schemas.get_key_columns(message))
+        cause = make_cause(row.code, row.queue, row.type)
+        values = {"cause": cause, "staff": list(hashes.staff), "subject": hashes.subject}
+        await update_letters(connection, row.vpd, [row.id], values)
+        await add_staff_hashes(connection, [(row.vpd, value, row.id) for value in hashes.staff])
     return len(rows)
 
 
-async def find_by(connection: AsyncConnection, hashes: Sequence[tuple[str, str, str]]) -> None:
+async def add_staff_hashes(connection: AsyncConnection, hashes: Sequence[tuple[str, str, str]]) -> None:
     """Index dead letters by staff number hash, given as ``(trust, hash, id)``."""
     if hashes:
         vpds, values, letters = (list(column) for column in zip(*sorted(hashes), strict=True))
-        await connection.execute(_FIND_BY, {"vpd": vpds, "hash": values, "letter": letters})
+        await connection.execute(_INSERT_HASHES, {"vpd": vpds, "hash": values, "letter": letters})
 
 
-def original_of(row: AnyRow) -> Message:
+def decode_original(row: AnyRow) -> Message:
     """Return the message of a letter as it was first received."""
     return _UNPACK.decode(row.message)
 
 
-def message_of(row: AnyRow) -> Message:
+def decode_current(row: AnyRow) -> Message:
     """Return a dead letter's message, with the edited body if there is one."""
-    message = original_of(row)
+    message = decode_original(row)
     return msgspec.structs.replace(message, body=row.edited) if row.edited is not None else message
 
 
-_FIND_BY: Final = build_bulk_insert(STAFF, ("vpd", "hash", "letter"), on_conflict="ignore")
+_INSERT_HASHES: Final = build_bulk_insert(STAFF, ("vpd", "hash", "letter"), on_conflict="ignore")
 
-_UNSETTLED: Final = "(d.state <> 'resolved' OR d.outcome = 'parked')"
+_UNRESOLVED: Final = "(d.state <> 'resolved' OR d.outcome = 'parked')"
 
 # The planner estimates any line range as a ninth of the file and would scan every dead letter, so force the lookup.
-_CONCERNED: Final = text(
+_SELECT_BY_RANGE: Final = text(
     "SELECT d.vpd, d.id, t.fate, t.revision "
     "FROM unnest(CAST(:vpd AS text[]), CAST(:file AS text[]), CAST(:first AS int[]), CAST(:last AS int[]), "
     "CAST(:fate AS int[]), CAST(:revision AS int[])) AS t(vpd, file, first, last, fate, revision) "
     "CROSS JOIN LATERAL (SELECT d.vpd, d.id FROM console.dead_letters d WHERE d.vpd = t.vpd AND d.file = t.file "
-    f"AND d.line BETWEEN t.first AND t.last AND {_UNSETTLED} ORDER BY d.vpd, d.file, d.line OFFSET 0) AS d"
+    f"AND d.line BETWEEN t.first AND t.last AND {_UNRESOLVED} ORDER BY d.vpd, d.file, d.line OFFSET 0) AS d"
 )
 
 _LOCKED: Final = text(
     "SELECT d.vpd, d.id, d.file, d.line, d.state, d.outcome, t.fate, t.revision FROM unnest("
     "CAST(:vpd AS text[]), CAST(:id AS text[]), CAST(:fate AS int[]), CAST(:revision AS int[])) "
     "AS t(vpd, id, fate, revision) JOIN console.dead_letters d ON (d.vpd, d.id) = (t.vpd, t.id) "
-    f"WHERE {_UNSETTLED} ORDER BY d.vpd, d.id FOR UPDATE OF d"
+    f"WHERE {_UNRESOLVED} ORDER BY d.vpd, d.id FOR UPDATE OF d"
 )
 
 # Look up each row's ctid individually. For thousands of ids the planner would scan all of the trust's rows, again for
 # each batch. A ctid is stable while the dead letter is locked, because nothing changes the row without that lock.
-_EACH: Final = (
+_MATCH_BY_CTID: Final = (
     "{0}.ctid = ANY(ARRAY(SELECT e.ctid FROM unnest(CAST(:letters AS text[])) AS t(letter) "
     "CROSS JOIN LATERAL (SELECT ctid FROM {0} WHERE vpd = :vpd AND {1} OFFSET 0) AS e))"
 )
-_THESE: Final = text(_EACH.format(LETTERS.fullname, "id = t.letter"))
-_SENT: Final = text(_EACH.format(ITEMS.fullname, "letter = t.letter AND state IN ('sent', 'parked')"))
+_MATCH_IDS: Final = text(_MATCH_BY_CTID.format(LETTERS.fullname, "id = t.letter"))
+_MATCH_SENT_ITEMS: Final = text(_MATCH_BY_CTID.format(ITEMS.fullname, "letter = t.letter AND state IN ('sent', 'parked')"))
 
 _UNDESCRIBED: Final = text(
     "SELECT * FROM console.dead_letters WHERE cause = '' ORDER BY vpd, id LIMIT :rows FOR UPDATE SKIP LOCKED"

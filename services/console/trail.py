@@ -12,19 +12,19 @@ from sqlalchemy import Select, Text, cast, exists, func, literal, or_, select, t
 from sqlalchemy.dialects.postgresql import JSONB
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.schema import ACTIONS, DEEDS
+from services.console.schema import ACTIONS, AUDIT_EVENTS
 from shared.audit import parse_outcome
-from shared.db.engine import Reader
+from shared.db.engine import TrustReader
 from shared.service.credentials import describe_credential
 
 Source = Literal["letters", "pages"]
 
-STRETCH: Final = 1_000
+DOWNLOAD_PAGE_ROWS: Final = 1_000
 """Rows that are read at once for a download."""
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
+class AuditFilter:
     """Filters for the audit trail. Empty ones match everything, and ``until`` is exclusive."""
 
     who: str = ""
@@ -36,7 +36,7 @@ class Asked:
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class AuditCursor:
     """The position at which a page of the trail ends."""
 
     at: datetime
@@ -48,9 +48,9 @@ class Place:
         return f"{self.at.isoformat()}~{self.source}~{self.number}"
 
     @classmethod
-    def of(cls, said: str) -> "Place | None":
+    def parse(cls, text: str) -> "AuditCursor | None":
         """Parse a cursor from a URL; return None if it is invalid."""
-        parts = said.split("~")
+        parts = text.split("~")
         try:
             at, source, number = datetime.fromisoformat(parts[0]), parts[1], int(parts[2])
         except (IndexError, ValueError):
@@ -60,8 +60,8 @@ class Place:
         return cls(at, "letters" if source == "letters" else "pages", number)
 
 
-async def read(
-    connection: AsyncConnection, vpd: str, asked: Asked, *, before: Place | None = None, limit: int = 50
+async def list_entries(
+    connection: AsyncConnection, vpd: str, filters: AuditFilter, *, before: AuditCursor | None = None, limit: int = 50
 ) -> list[dict[str, Any]]:
     """Return what was done, the newest first, from ``before`` on.
 
@@ -69,42 +69,42 @@ async def read(
     ``plan`` (0: none), ``columns`` (names, never values), ``why``, ``before``, ``after``, ``credential``,
     ``self_declared``, ``display_name``, ``outcome``.
     """
-    halves = [_half(source, vpd, asked, before, limit) for source in _HALVES if asked.source in (None, source)]
-    found = union_all(*(half.subquery().select() for half in halves)).subquery()
-    order = (found.c.at.desc(), found.c.source.desc(), found.c.number.desc())
-    rows = await connection.execute(select(found).order_by(*order).limit(limit))
+    queries = [_build_source_query(source, vpd, filters, before, limit) for source in _SOURCES if filters.source in (None, source)]
+    combined = union_all(*(query.subquery().select() for query in queries)).subquery()
+    order = (combined.c.at.desc(), combined.c.source.desc(), combined.c.number.desc())
+    rows = await connection.execute(select(combined).order_by(*order).limit(limit))
     return [
         dict(row) | describe_credential(row["credential"]) | {"outcome": parse_outcome(row["deed"])}
         for row in rows.mappings()
     ]
 
 
-async def everything(reader: Reader, vpd: str, asked: Asked) -> AsyncIterator[Sequence[dict[str, Any]]]:
+async def iter_pages(reader: TrustReader, vpd: str, filters: AuditFilter) -> AsyncIterator[Sequence[dict[str, Any]]]:
     """Yield the whole trail in pages, each in its own transaction, so that a slow download blocks nothing."""
-    before: Place | None = None
+    before: AuditCursor | None = None
     while True:
         async with reader.trust(vpd) as connection:
-            rows = await read(connection, vpd, asked, before=before, limit=STRETCH)
+            rows = await list_entries(connection, vpd, filters, before=before, limit=DOWNLOAD_PAGE_ROWS)
         yield rows
-        if len(rows) < STRETCH:
+        if len(rows) < DOWNLOAD_PAGE_ROWS:
             return
-        before = place_of(rows[-1])
+        before = make_cursor(rows[-1])
 
 
-def place_of(row: dict[str, Any]) -> Place:
+def make_cursor(row: dict[str, Any]) -> AuditCursor:
     """Return the cursor of a row."""
-    return Place(row["at"], row["source"], row["number"])
+    return AuditCursor(row["at"], row["source"], row["number"])
 
 
-_NOTHING: Final = cast(literal("{}"), JSONB)
+_EMPTY_JSON: Final = cast(literal("{}"), JSONB)
 
-_OWN: Final = DEEDS.alias("own")
+_OWN: Final = AUDIT_EVENTS.alias("own")
 _HAS_CONSOLE_ENTRY: Final = exists().where(
-    _OWN.c.vpd == DEEDS.c.vpd, _OWN.c.request_id == DEEDS.c.request_id, _OWN.c.request_id != "", _OWN.c.service == ""
+    _OWN.c.vpd == AUDIT_EVENTS.c.vpd, _OWN.c.request_id == AUDIT_EVENTS.c.request_id, _OWN.c.request_id != "", _OWN.c.service == ""
 )
 """The console recorded the request that caused a service's entry. Its entry is shown, because it verified the name."""
 
-_HALVES: Final[dict[Source, tuple[Any, Any]]] = {
+_SOURCES: Final[dict[Source, tuple[Any, Any]]] = {
     "letters": (
         ACTIONS,
         (
@@ -124,42 +124,42 @@ _HALVES: Final[dict[Source, tuple[Any, Any]]] = {
         ),
     ),
     "pages": (
-        DEEDS,
+        AUDIT_EVENTS,
         (
-            DEEDS.c.at,
+            AUDIT_EVENTS.c.at,
             cast(literal("pages"), Text).label("source"),
-            DEEDS.c.id.label("number"),
-            DEEDS.c.who,
-            DEEDS.c.display_name,
-            DEEDS.c.credential,
-            DEEDS.c.deed,
-            DEEDS.c.subject.label("about"),
+            AUDIT_EVENTS.c.id.label("number"),
+            AUDIT_EVENTS.c.who,
+            AUDIT_EVENTS.c.display_name,
+            AUDIT_EVENTS.c.credential,
+            AUDIT_EVENTS.c.deed,
+            AUDIT_EVENTS.c.subject.label("about"),
             literal(0).label("plan"),
-            func.jsonb_build_array(DEEDS.c.column).label("columns"),
-            DEEDS.c.why,
-            _NOTHING.label("before"),
-            _NOTHING.label("after"),
+            func.jsonb_build_array(AUDIT_EVENTS.c.column).label("columns"),
+            AUDIT_EVENTS.c.why,
+            _EMPTY_JSON.label("before"),
+            _EMPTY_JSON.label("after"),
         ),
     ),
 }
 
 
-def _half(source: Source, vpd: str, asked: Asked, before: Place | None, limit: int) -> Select[Any]:
-    table, columns = _HALVES[source]
-    deed, about = (table.c.action, table.c.letter) if source == "letters" else (table.c.deed, table.c.subject)
-    found = select(*columns).where(table.c.vpd == vpd)
+def _build_source_query(source: Source, vpd: str, filters: AuditFilter, before: AuditCursor | None, limit: int) -> Select[Any]:
+    table, columns = _SOURCES[source]
+    action, about = (table.c.action, table.c.letter) if source == "letters" else (table.c.deed, table.c.subject)
+    query = select(*columns).where(table.c.vpd == vpd)
     if source == "pages":
-        found = found.where(or_(DEEDS.c.service == "", ~_HAS_CONSOLE_ENTRY))
-    if asked.who:
-        found = found.where(or_(table.c.who == asked.who, table.c.display_name == asked.who))
-    for column, wanted in ((deed, asked.deed), (about, asked.about)):
-        if wanted:
-            found = found.where(column == wanted)
-    if asked.since:
-        found = found.where(table.c.at >= asked.since)
-    if asked.until:
-        found = found.where(table.c.at < asked.until)
+        query = query.where(or_(AUDIT_EVENTS.c.service == "", ~_HAS_CONSOLE_ENTRY))
+    if filters.who:
+        query = query.where(or_(table.c.who == filters.who, table.c.display_name == filters.who))
+    for column, value in ((action, filters.deed), (about, filters.about)):
+        if value:
+            query = query.where(column == value)
+    if filters.since:
+        query = query.where(table.c.at >= filters.since)
+    if filters.until:
+        query = query.where(table.c.at < filters.until)
     if before:
-        place = tuple_(table.c.at, cast(literal(source), Text), table.c.id)
-        found = found.where(table.c.at <= before.at, place < tuple_(before.at, before.source, before.number))
-    return found.order_by(table.c.at.desc(), table.c.id.desc()).limit(limit)
+        sort_key = tuple_(table.c.at, cast(literal(source), Text), table.c.id)
+        query = query.where(table.c.at <= before.at, sort_key < tuple_(before.at, before.source, before.number))
+    return query.order_by(table.c.at.desc(), table.c.id.desc()).limit(limit)

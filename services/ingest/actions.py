@@ -7,17 +7,17 @@ from typing import Any, Final, Literal
 from sqlalchemy import insert, select, update
 
 from services.ingest.checking import roster
-from services.ingest.domain import RELEASABLE
+from services.ingest.domain import RELEASABLE_CODES
 from services.ingest.schema import ACTIONS, FILES
 from services.ingest.store import AnyRow, is_arrival, lock_trust
 from services.ingest.towards_esr.requests import FileActionError
 from shared import events
-from shared.db.unit import Unit, Work
+from shared.db.unit import UnitOfWork, UnitOfWorkFactory
 from shared.esr.faults import FileCode
 
-Action = Literal["release", "discard", "recheck"]
+FileAction = Literal["release", "discard", "recheck"]
 
-OFFERS: Final[dict[str, tuple[Action, ...]]] = {
+ACTIONS_BY_STATUS: Final[dict[str, tuple[FileAction, ...]]] = {
     "held": ("release", "discard"),
     "quarantined": ("recheck", "discard"),
     "refused": ("recheck",),
@@ -25,25 +25,25 @@ OFFERS: Final[dict[str, tuple[Action, ...]]] = {
 """The actions available for a file in each status."""
 
 
-_MISSING: Final = frozenset({FileCode.F006, FileCode.F008, FileCode.F016})
+_GAP_CODES: Final = frozenset({FileCode.F006, FileCode.F008, FileCode.F016})
 """Codes of files held because an earlier file is missing. A full file would close the gap."""
 
 
-def offers(status: str, code: str) -> list[str]:
+def available_actions(status: str, code: str) -> list[str]:
     """Return the actions available for a file. ``request`` requests a full file."""
-    possible: list[str] = [one for one in OFFERS.get(status, ()) if one != "release" or code in RELEASABLE]
-    return [*possible, "request"] if status == "held" and code in _MISSING else possible
+    possible: list[str] = [action for action in ACTIONS_BY_STATUS.get(status, ()) if action != "release" or code in RELEASABLE_CODES]
+    return [*possible, "request"] if status == "held" and code in _GAP_CODES else possible
 
 
-class FileDesk:
+class FileCommands:
     """Performs file actions on behalf of one operator."""
 
-    def __init__(self, work: Work, archived: Callable[[str, str], Path], who: str) -> None:
+    def __init__(self, work: UnitOfWorkFactory, archive_path: Callable[[str, str], Path], who: str) -> None:
         self._work = work
-        self._archived = archived
+        self._archive_path = archive_path
         self._who = who
 
-    async def act(self, action: Action, vpd: str, name: str, why: str, sha256: str = "") -> dict[str, Any]:
+    async def perform(self, action: FileAction, vpd: str, name: str, why: str, sha256: str = "") -> dict[str, Any]:
         """Release, discard or recheck a file, and return its new status.
 
         ``release`` admits a held file despite the hold. ``discard`` closes it without applying it. ``recheck``
@@ -52,13 +52,13 @@ class FileDesk:
         """
         if not why.strip():
             raise FileActionError("a reason is needed")
-        async with self._work.unit() as unit:
-            await lock_trust(unit.connection, vpd)
-            row = await self._find(unit, vpd, name, sha256)
-            if action not in OFFERS.get(row.status, ()):
+        async with self._work.unit() as uow:
+            await lock_trust(uow.connection, vpd)
+            row = await self._find(uow, vpd, name, sha256)
+            if action not in ACTIONS_BY_STATUS.get(row.status, ()):
                 raise FileActionError(f"file {name} is {row.status}; {action} is not possible")
-            status = await self._apply(unit, action, row)
-            await unit.connection.execute(
+            status = await self._apply(uow, action, row)
+            await uow.connection.execute(
                 insert(ACTIONS).values(
                     vpd=vpd,
                     file=row.name,
@@ -71,31 +71,31 @@ class FileDesk:
             )
         return {"vpd": vpd, "file": row.name, "sha256": row.sha256, "status": status}
 
-    async def _find(self, unit: Unit, vpd: str, name: str, sha256: str) -> AnyRow:
+    async def _find(self, uow: UnitOfWork, vpd: str, name: str, sha256: str) -> AnyRow:
         query = select(FILES).where(FILES.c.vpd == vpd, FILES.c.name == name, FILES.c.sha256.startswith(sha256))
-        rows = (await unit.connection.execute(query.with_for_update())).all()
+        rows = (await uow.connection.execute(query.with_for_update())).all()
         if len(rows) > 1:  # ignore an applied file with the same name
-            rows = [row for row in rows if row.status in OFFERS]
+            rows = [row for row in rows if row.status in ACTIONS_BY_STATUS]
         if len(rows) != 1:
             raise FileActionError(f"{len(rows)} files of trust {vpd} match this name and checksum; one is needed")
         return rows[0]
 
-    async def _apply(self, unit: Unit, action: Action, row: AnyRow) -> str:
+    async def _apply(self, uow: UnitOfWork, action: FileAction, row: AnyRow) -> str:
         if action == "release":
-            if row.code not in RELEASABLE:
+            if row.code not in RELEASABLE_CODES:
                 raise FileActionError(f"file {row.name} is held for {row.code}, which cannot be overruled")
             values: dict[str, Any] = {"released": True, "status": "held"}
         elif action == "discard":
             values = {"status": "discarded"}
             if row.status == "quarantined":
                 values |= {"previous_run": None, "current_run": None}  # a faulty file's window must not count
-            await roster.forget(unit.connection, row.vpd, row.sha256)
+            await roster.delete_mentions(uow.connection, row.vpd, row.sha256)
             cause = events.Cause(row.stream, row.name, row.number)
-            said = events.FileQuarantined(vpd=row.vpd, cause=cause, status="discarded", code=row.code)
-            unit.emit(said, row.name, row.sha256, "discarded")
+            event = events.FileQuarantined(vpd=row.vpd, cause=cause, status="discarded", code=row.code)
+            uow.emit(event, row.name, row.sha256, "discarded")
         else:
-            if row.purged_at is not None or not self._archived(row.vpd, row.sha256).is_file():
+            if row.purged_at is not None or not self._archive_path(row.vpd, row.sha256).is_file():
                 raise FileActionError(f"the bytes of file {row.name} are no longer in the archive; have it sent again")
             values = {"status": "received", "code": "", "reason": "", "faults": [], "answered": False}
-        await unit.connection.execute(update(FILES).where(is_arrival(row.vpd, row.name, row.sha256)).values(values))
+        await uow.connection.execute(update(FILES).where(is_arrival(row.vpd, row.name, row.sha256)).values(values))
         return str(values["status"])

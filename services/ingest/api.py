@@ -7,29 +7,29 @@ from typing import Annotated
 from fastapi import APIRouter, HTTPException, Path
 
 from services.ingest import listing as files_list
-from services.ingest.account import detail, line_fate
-from services.ingest.actions import Action, FileDesk
+from services.ingest.account import get_file_detail, get_line_outcome
+from services.ingest.actions import FileAction, FileCommands
 from services.ingest.arrival import watch
 from services.ingest.checking import roster
-from services.ingest.towards_esr.requests import Requests, listing
+from services.ingest.towards_esr.requests import FullFileRequester, list_requests
 from shared.contracts import ingest as contract
 from shared.contracts.base import Reason
-from shared.db.engine import Reader
-from shared.db.unit import Work
+from shared.db.engine import TrustReader
+from shared.db.unit import UnitOfWorkFactory
 from shared.json_types import Json
 from shared.service.routing import Vpd, handle
 
 
-def make_router(reader: Reader, work: Work, requests: Requests, archived: Callable[[str, str], FilePath]) -> APIRouter:
+def make_router(reader: TrustReader, work: UnitOfWorkFactory, requests: FullFileRequester, archive_path: Callable[[str, str], FilePath]) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["ingest"])
     _add_files(router, reader, work)
-    _add_file_actions(router, work, archived)
+    _add_file_actions(router, work, archive_path)
     _add_feed(router, reader, requests)
     return router
 
 
-def _add_files(router: APIRouter, reader: Reader, work: Work) -> None:
+def _add_files(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory) -> None:
     @handle(router, contract.LIST_FILES)
     async def list_files(vpd: Vpd, query: contract.FileQuery) -> list[Json]:
         """List files with their status and outcomes, newest first.
@@ -48,7 +48,7 @@ def _add_files(router: APIRouter, reader: Reader, work: Work) -> None:
     async def get_file(vpd: Vpd, name: str) -> list[Json]:
         """List every arrival of a file name, with its outcomes, its confirmations and the possible actions."""
         async with reader.trust(vpd) as connection:
-            arrivals = await detail(connection, vpd, name)
+            arrivals = await get_file_detail(connection, vpd, name)
         if not arrivals:
             raise HTTPException(404, "no file of this name has come for this trust")
         return arrivals
@@ -57,15 +57,15 @@ def _add_files(router: APIRouter, reader: Reader, work: Work) -> None:
     async def get_line(vpd: Vpd, name: str, line: Annotated[int, Path(ge=1)]) -> Json:
         """Show the outcome of one line."""
         async with reader.trust(vpd) as connection:
-            outcome = await line_fate(connection, work.ledger, vpd, name, line)
+            outcome = await get_line_outcome(connection, work.ledger, vpd, name, line)
         if outcome is None:
             raise HTTPException(404, "no such line, or no fate yet")
         return outcome
 
 
-def _add_file_actions(router: APIRouter, work: Work, archived: Callable[[str, str], FilePath]) -> None:
-    async def act(action: Action, vpd: str, name: str, body: contract.FileDecision) -> Json:
-        return await FileDesk(work, archived, body.who).act(action, vpd, name, body.why, body.sha256)
+def _add_file_actions(router: APIRouter, work: UnitOfWorkFactory, archive_path: Callable[[str, str], FilePath]) -> None:
+    async def act(action: FileAction, vpd: str, name: str, body: contract.FileDecision) -> Json:
+        return await FileCommands(work, archive_path, body.who).perform(action, vpd, name, body.why, body.sha256)
 
     @handle(router, contract.RELEASE_FILE)
     async def release_file(vpd: Vpd, name: str, body: contract.FileDecision) -> Json:
@@ -83,26 +83,26 @@ def _add_file_actions(router: APIRouter, work: Work, archived: Callable[[str, st
         return await act("recheck", vpd, name, body)
 
 
-def _add_feed(router: APIRouter, reader: Reader, requests: Requests) -> None:
+def _add_feed(router: APIRouter, reader: TrustReader, requests: FullFileRequester) -> None:
     @handle(router, contract.LIST_ABSENT_PEOPLE)
     async def list_absent_people(vpd: Vpd) -> list[Json]:
         """List the people whom a full file left out, and no later file has brought back."""
         async with reader.trust(vpd) as connection:
-            return await roster.absentees(connection, vpd)
+            return await roster.list_absent(connection, vpd)
 
     @handle(router, contract.LIST_ALARMS)
     async def list_alarms(vpd: Vpd) -> list[Json]:
         """List the alarms of the file calendar."""
         async with reader.trust(vpd) as connection:
-            return await watch.listing(connection, vpd)
+            return await watch.list_alarms(connection, vpd)
 
     @handle(router, contract.LIST_FULL_FILE_REQUESTS)
     async def list_full_file_requests(vpd: Vpd) -> list[Json]:
         """List the requests for a full file."""
         async with reader.trust(vpd) as connection:
-            return await listing(connection, vpd)
+            return await list_requests(connection, vpd)
 
     @handle(router, contract.REQUEST_FULL_FILE)
     async def request_full_file(vpd: Vpd, body: Reason) -> Json:
         """Request a full file from ESR, timed to leave neither a gap nor an overlap."""
-        return await requests.ask(vpd, body.who, body.why)
+        return await requests.request(vpd, body.who, body.why)

@@ -7,10 +7,10 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.domain import FEED
+from services.ingest.domain import FEED_STREAM
 from services.ingest.schema import WITH_PARKED_COMPLETIONS
 from shared.accounting import Fate
-from shared.attention.matters import Matter, What
+from shared.attention.matters import Issue, IssueKind
 from shared.config import TrustConfig
 from shared.esr.faults import FileCode
 from shared.esr.specification.layout import SEQUENCE_SPAN
@@ -24,75 +24,75 @@ FULL_FILE_DUE_AFTER: Final = "2 days"
 CORRECTED_WITHIN: Final = "12 hours"
 """A completion file that arrives later under the same name is the next export, not a correction."""
 
-PARKED_TOO_LONG: Final = "7 days"
+MAX_PARKED_AGE: Final = "7 days"
 """ESR may send a new starter some days after their first training."""
 
 
-async def matters(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:
+async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
     """Return the file issues of these trusts."""
-    rows = await connection.execute(_MATTERS, {"vpd": [trust.vpd for trust in trusts], "now": now})
-    return [Matter(row.vpd, What(row.what), row.number, row.code, row.since, row.latest) for row in rows]
+    rows = await connection.execute(_ISSUES, {"vpd": [trust.vpd for trust in trusts], "now": now})
+    return [Issue(row.vpd, IssueKind(row.what), row.number, row.code, row.since, row.latest) for row in rows]
 
 
-_OURS: Final = "vpd = ANY(CAST(:vpd AS text[]))"
-_AT_WORK: Final = "'received', 'checked', 'ready', 'splitting', 'split'"
+_IN_TRUSTS: Final = "vpd = ANY(CAST(:vpd AS text[]))"
+_IN_PROGRESS: Final = "'received', 'checked', 'ready', 'splitting', 'split'"
 
-_HAS_ITS_ROWS: Final = (
+_COVERS_SAME_ROWS: Final = (
     "(f.origin <> 'lms' OR f.kind <> 'completions' "
     f"OR o.records >= f.records AND o.received_at < f.received_at + interval '{CORRECTED_WITHIN}')"
 )
 
 # The file was sent again, or a later full file supersedes it. An invalid file may have no number.
 _REPLACED: Final = f"""(EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.name) = (f.vpd, f.name)
-        AND o.status NOT IN ('quarantined', 'refused', 'discarded') AND f.code <> '{FileCode.F014}' AND {_HAS_ITS_ROWS})
+        AND o.status NOT IN ('quarantined', 'refused', 'discarded') AND f.code <> '{FileCode.F014}' AND {_COVERS_SAME_ROWS})
     OR f.found_as <> '' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.found_as) = (f.vpd, f.found_as)
-        AND o.found_as <> '' AND o.status = 'complete' AND o.received_at > f.received_at AND {_HAS_ITS_ROWS})
-    OR f.stream = '{FEED}' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.stream) = (f.vpd, f.stream)
-        AND o.number > f.number AND o.mode = 'full' AND o.status IN ({_AT_WORK}, 'complete')
+        AND o.found_as <> '' AND o.status = 'complete' AND o.received_at > f.received_at AND {_COVERS_SAME_ROWS})
+    OR f.stream = '{FEED_STREAM}' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.stream) = (f.vpd, f.stream)
+        AND o.number > f.number AND o.mode = 'full' AND o.status IN ({_IN_PROGRESS}, 'complete')
         AND (f.number > 0 OR o.received_at >= f.received_at)))"""  # noqa: S608 - made of constants
 
 # A late or silent alarm is stored once, and is active until a newer file arrives.
-_MATTERS: Final = text(f"""
-SELECT f.vpd, '{What.FILE_HELD}' AS what, f.code, count(*) AS number, min(f.received_at) AS since,
+_ISSUES: Final = text(f"""
+SELECT f.vpd, '{IssueKind.FILE_HELD}' AS what, f.code, count(*) AS number, min(f.received_at) AS since,
     max(f.received_at) AS latest
-FROM ingest.files f WHERE f.{_OURS} AND f.status = 'held' GROUP BY f.vpd, f.code
+FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status = 'held' GROUP BY f.vpd, f.code
 UNION ALL
-SELECT f.vpd, '{What.FILE_QUARANTINED}', f.code, count(*), min(f.received_at), max(f.received_at)
-FROM ingest.files f WHERE f.{_OURS} AND f.status IN ('quarantined', 'refused')
+SELECT f.vpd, '{IssueKind.FILE_QUARANTINED}', f.code, count(*), min(f.received_at), max(f.received_at)
+FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ('quarantined', 'refused')
     AND f.purged_at IS NULL AND NOT {_REPLACED}
 GROUP BY f.vpd, f.code
 UNION ALL
-SELECT f.vpd, '{What.FULL_FILE_NEEDED}', '', count(*), min(f.received_at), max(f.received_at)
-FROM ingest.files f WHERE f.{_OURS} AND f.status = 'discarded' AND f.stream = '{FEED}'
+SELECT f.vpd, '{IssueKind.FULL_FILE_NEEDED}', '', count(*), min(f.received_at), max(f.received_at)
+FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status = 'discarded' AND f.stream = '{FEED_STREAM}'
     AND f.code NOT IN ('{FileCode.F014}', '{FileCode.F017}') AND NOT {_REPLACED}
     AND NOT EXISTS (SELECT FROM ingest.requests r WHERE r.vpd = f.vpd AND r.asked_at >= f.received_at
         AND r.as_at AT TIME ZONE 'Europe/London' > CAST(:now AS timestamptz) - interval '{FULL_FILE_DUE_AFTER}')
 GROUP BY f.vpd
 UNION ALL
-SELECT f.vpd, '{What.COMPLETIONS_PARKED}', '', sum(CAST(f.fates ->> '{Fate.PARKED_PERSON_UNKNOWN.value}' AS integer)),
+SELECT f.vpd, '{IssueKind.COMPLETIONS_PARKED}', '', sum(CAST(f.fates ->> '{Fate.PARKED_PERSON_UNKNOWN.value}' AS integer)),
     min(f.received_at), max(f.received_at)
-FROM ingest.files f WHERE f.{_OURS} AND {WITH_PARKED_COMPLETIONS}
-    AND f.received_at < CAST(:now AS timestamptz) - interval '{PARKED_TOO_LONG}' GROUP BY f.vpd
+FROM ingest.files f WHERE f.{_IN_TRUSTS} AND {WITH_PARKED_COMPLETIONS}
+    AND f.received_at < CAST(:now AS timestamptz) - interval '{MAX_PARKED_AGE}' GROUP BY f.vpd
 UNION ALL
-SELECT f.vpd, '{What.FILE_LOST}', f.code, count(*), min(f.received_at), max(f.received_at)
-FROM ingest.files f WHERE f.{_OURS} AND f.status IN ({_AT_WORK}) AND f.code = '{FileCode.F019}' GROUP BY f.vpd, f.code
+SELECT f.vpd, '{IssueKind.FILE_LOST}', f.code, count(*), min(f.received_at), max(f.received_at)
+FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ({_IN_PROGRESS}) AND f.code = '{FileCode.F019}' GROUP BY f.vpd, f.code
 UNION ALL
-SELECT f.vpd, '{What.FILE_STUCK}', '', count(*), min(COALESCE(f.last_turn, f.received_at)), max(f.received_at)
-FROM ingest.files f WHERE f.{_OURS} AND f.status IN ('ready', 'splitting', 'split') AND f.code <> '{FileCode.F019}'
+SELECT f.vpd, '{IssueKind.FILE_STUCK}', '', count(*), min(COALESCE(f.last_turn, f.received_at)), max(f.received_at)
+FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ('ready', 'splitting', 'split') AND f.code <> '{FileCode.F019}'
     AND COALESCE(f.last_turn, f.received_at) < now() - interval '{STUCK_AFTER}' GROUP BY f.vpd
 UNION ALL
-SELECT a.vpd, '{What.FILE_LATE}', '', count(*), min(a.raised_at), max(a.raised_at)
+SELECT a.vpd, '{IssueKind.FILE_LATE}', '', count(*), min(a.raised_at), max(a.raised_at)
 FROM ingest.alarms a CROSS JOIN LATERAL (
     SELECT COALESCE(max(f.number), 0) / {SEQUENCE_SPAN} AS day FROM ingest.files f
-    WHERE f.vpd = a.vpd AND f.stream = '{FEED}' AND f.number > 0
+    WHERE f.vpd = a.vpd AND f.stream = '{FEED_STREAM}' AND f.number > 0
 ) newest
-WHERE a.{_OURS} AND a.kind = 'late' AND CAST(replace(a.subject, '-', '') AS bigint) > newest.day GROUP BY a.vpd
+WHERE a.{_IN_TRUSTS} AND a.kind = 'late' AND CAST(replace(a.subject, '-', '') AS bigint) > newest.day GROUP BY a.vpd
 UNION ALL
-SELECT a.vpd, '{What.FEED_SILENT}', '', 1, min(since.heard), max(since.heard)
+SELECT a.vpd, '{IssueKind.FEED_SILENT}', '', 1, min(since.heard), max(since.heard)
 FROM ingest.alarms a CROSS JOIN LATERAL (
     SELECT CAST(a.subject AS timestamp) AT TIME ZONE 'Europe/London' AS heard
 ) since
-WHERE a.{_OURS} AND a.kind = 'silent' AND NOT EXISTS (SELECT FROM ingest.files f
-    WHERE f.vpd = a.vpd AND f.stream = '{FEED}' AND f.number > 0 AND f.received_at > since.heard)
+WHERE a.{_IN_TRUSTS} AND a.kind = 'silent' AND NOT EXISTS (SELECT FROM ingest.files f
+    WHERE f.vpd = a.vpd AND f.stream = '{FEED_STREAM}' AND f.number > 0 AND f.received_at > since.heard)
 GROUP BY a.vpd
 """)  # noqa: S608 - made of constants

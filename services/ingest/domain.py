@@ -15,41 +15,41 @@ from shared.choices import FileStatus
 from shared.esr.faults import FileCode
 from shared.esr.specification.layout import SEQUENCE_SPAN
 
-BY_REQUEST: Final = "api-"
+HTTP_BATCH_PREFIX: Final = "api-"
 """The name prefix of files received over HTTP."""
 
-_NUMBERED: Final = re.compile(r" \([0-9]+\)(?=(?:\.[^.]*)?$)")
+_VERSION_SUFFIX: Final = re.compile(r" \([0-9]+\)(?=(?:\.[^.]*)?$)")
 
-ACCEPTED: Final = frozenset({"ready", "splitting", "split", "complete"})
+ACCEPTED_STATUSES: Final = frozenset({"ready", "splitting", "split", "complete"})
 """Statuses of files that are being applied or have been."""
 
-WAITING: Final = frozenset({"checked", "held"})
+WAITING_STATUSES: Final = frozenset({"checked", "held"})
 """Statuses of valid files that have not been admitted yet."""
 
-FEED: Final = "feed"
+FEED_STREAM: Final = "feed"
 """The counter of full and changes files. No other stream carries people's state."""
 
-LMS: Final = "lms"
+LMS_STREAM: Final = "lms"
 """The stream of LMS completion files. They are not numbered, so they may be applied in any order."""
 
-TRUST: Final = "trust"
+TRUST_STREAM: Final = "trust"
 """The stream of a trust's own lists of people, applied in any order."""
 
-RELEASABLE: Final = frozenset({FileCode.F006, FileCode.F008, FileCode.F016, FileCode.F017, FileCode.F018})
+RELEASABLE_CODES: Final = frozenset({FileCode.F006, FileCode.F008, FileCode.F016, FileCode.F017, FileCode.F018})
 """Hold codes that an operator may override. Refusals (F014, F015) are final."""
 
 WEEK: Final = timedelta(days=7)
 
-_OK: Final = ("", "")
+_NO_OBJECTION: Final = ("", "")
 
 
-def first_name(name: str) -> str:
+def original_name(name: str) -> str:
     """Return a file name without a version suffix such as `` (2)``, added here or by a browser."""
-    return _NUMBERED.sub("", name)
+    return _VERSION_SUFFIX.sub("", name)
 
 
 @dataclass(frozen=True, slots=True)
-class Policy:
+class AdmissionPolicy:
     """The ordering rules for a trust's files, from its profile and ``bridge.yaml``."""
 
     hold_gaps: bool = True
@@ -63,20 +63,20 @@ class Policy:
 
 
 @dataclass(frozen=True, slots=True)
-class Absence:
+class AbsenceCount:
     """How many of the stored people a full file omits."""
 
     absent: int
-    held: int
+    total: int
 
     @property
     def percent(self) -> float:
         """The percentage omitted, or 0 if no people are stored."""
-        return 100 * self.absent / self.held if self.held else 0.0
+        return 100 * self.absent / self.total if self.total else 0.0
 
 
 @dataclass(frozen=True, slots=True)
-class File:
+class StreamFile:
     """The details of a file that determine its order. Times are naive UK local times."""
 
     name: str
@@ -91,7 +91,7 @@ class File:
     current_run: datetime | None = None
     released: bool = False
     """An operator has overridden its hold."""
-    absence: Absence | None = None
+    absence: AbsenceCount | None = None
     """Set for a full file that is waiting for admission."""
     name_taken: bool = False
     """A file of another stream was applied under its name."""
@@ -103,104 +103,104 @@ class File:
 
 
 @dataclass(frozen=True, slots=True)
-class Ruling:
+class AdmissionDecision:
     """The new status of a waiting file, with the reason."""
 
-    file: File
+    file: StreamFile
     status: FileStatus
     code: str = ""
     reason: str = ""
 
 
-def rule(stream: str, files: Sequence[File], policy: Policy = Policy()) -> list[Ruling]:
+def decide_admissions(stream: str, files: Sequence[StreamFile], policy: AdmissionPolicy = AdmissionPolicy()) -> list[AdmissionDecision]:
     """Return the status changes for the waiting files of one trust's stream, oldest first."""
-    return _Rulings(stream, files, policy).all()
+    return _AdmissionPlanner(stream, files, policy).decide_all()
 
 
-class _Rulings:
+class _AdmissionPlanner:
     """Decides on each waiting file of a stream as if the earlier ones had been applied."""
 
-    def __init__(self, stream: str, files: Sequence[File], policy: Policy) -> None:
+    def __init__(self, stream: str, files: Sequence[StreamFile], policy: AdmissionPolicy) -> None:
         self._stream = stream
         self._policy = policy
         self._waiting = sorted(
-            (one for one in files if one.status in WAITING), key=lambda one: (one.number, one.sha256)
+            (other for other in files if other.status in WAITING_STATUSES), key=lambda other: (other.number, other.sha256)
         )
-        self._accepted = sorted((one for one in files if one.status in ACCEPTED), key=lambda one: one.number)
-        self._busy = any(one.status != "complete" for one in self._accepted)
+        self._accepted = sorted((other for other in files if other.status in ACCEPTED_STATUSES), key=lambda other: other.number)
+        self._busy = any(other.status != "complete" for other in self._accepted)
         # A discarded file's number does not count as a gap.
-        self._passed = {one.seq for one in files if one.status == "discarded"}
+        self._skipped = {other.seq for other in files if other.status == "discarded"}
 
-    def all(self) -> list[Ruling]:
-        rulings: list[Ruling] = []
+    def decide_all(self) -> list[AdmissionDecision]:
+        decisions: list[AdmissionDecision] = []
         for file in self._waiting:
-            ruling = self._one(file)
-            if (ruling.status, ruling.code) != (file.status, file.code):
-                rulings.append(ruling)
-            if ruling.code == FileCode.F017:
-                self._passed.add(file.seq)  # a surplus full file does not block later changes
-            if ruling.status in ("ready", "checked"):  # a file that is merely queued leaves no gap before the next
+            decision = self._decide(file)
+            if (decision.status, decision.code) != (file.status, file.code):
+                decisions.append(decision)
+            if decision.code == FileCode.F017:
+                self._skipped.add(file.seq)  # a surplus full file does not block later changes
+            if decision.status in ("ready", "checked"):  # a file that is merely queued leaves no gap before the next
                 self._busy = True
                 self._accepted.append(file)
-        return rulings
+        return decisions
 
-    def _one(self, file: File) -> Ruling:
-        code, reason = self._objection(file)
-        if code and not (file.released and code in RELEASABLE):
-            return Ruling(file, "held" if code in RELEASABLE else "refused", code, reason)
-        return Ruling(file, "checked" if self._busy else "ready")
+    def _decide(self, file: StreamFile) -> AdmissionDecision:
+        code, reason = self._find_objection(file)
+        if code and not (file.released and code in RELEASABLE_CODES):
+            return AdmissionDecision(file, "held" if code in RELEASABLE_CODES else "refused", code, reason)
+        return AdmissionDecision(file, "checked" if self._busy else "ready")
 
-    def _objection(self, file: File) -> tuple[str, str]:
+    def _find_objection(self, file: StreamFile) -> tuple[str, str]:
         """Return the code and message that block a file, both empty if it may be applied."""
-        if file.name_taken or any(file.name == one.name for one in self._accepted):
+        if file.name_taken or any(file.name == other.name for other in self._accepted):
             return FileCode.F014, "a file of this name with other content was applied before; this one is refused"
         # Confirmation files are independent of each other, so a lost one must not block the rest.
-        if self._stream in (LMS, TRUST) or file.mode == "confirm":
-            return _OK
+        if self._stream in (LMS_STREAM, TRUST_STREAM) or file.mode == "confirm":
+            return _NO_OBJECTION
         if not self._accepted:
-            too_early = self._stream == FEED and file.mode != "full"
-            sentence = "no full file has been applied for this trust; changes wait for one"
-            return (FileCode.F016, sentence) if too_early else _OK
+            too_early = self._stream == FEED_STREAM and file.mode != "full"
+            message = "no full file has been applied for this trust; changes wait for one"
+            return (FileCode.F016, message) if too_early else _NO_OBJECTION
         last = self._accepted[-1]
         if file.number <= last.number:
             return FileCode.F015, f"a later file, number {last.seq:08d}, was applied before; this one is too old"
-        return self._after_full(file, last) if file.mode == "full" else self._after(file, last)
+        return self._check_full_file(file, last) if file.mode == "full" else self._check_changes_file(file, last)
 
-    def _after(self, file: File, last: File) -> tuple[str, str]:
+    def _check_changes_file(self, file: StreamFile, last: StreamFile) -> tuple[str, str]:
         """Return the code and message that stop a changes file from following the last file."""
         expected = last.seq + 1
-        while expected in self._passed and expected != file.seq:  # a discarded number may arrive again, corrected
+        while expected in self._skipped and expected != file.seq:  # a discarded number may arrive again, corrected
             expected += 1
         if self._policy.hold_gaps and file.seq != expected:
             return FileCode.F006, f"expected number {expected:08d}, received {file.seq:08d}; it waits for the gap"
-        meets = self._stream != FEED or file.mode != "changes" or file.previous_run == last.current_run
-        if self._policy.check_windows and not meets:
+        is_contiguous = self._stream != FEED_STREAM or file.mode != "changes" or file.previous_run == last.current_run
+        if self._policy.check_windows and not is_contiguous:
             return FileCode.F008, (
                 "its window does not begin where the last file ended; request a full file, or release it"
             )
-        return _OK
+        return _NO_OBJECTION
 
-    def _after_full(self, file: File, last: File) -> tuple[str, str]:
+    def _check_full_file(self, file: StreamFile, last: StreamFile) -> tuple[str, str]:
         """Return the code and message that block a full file. Being a complete snapshot, it may skip a gap."""
         if file.seq <= last.seq and not self._policy.number_may_fall:
             return FileCode.F006, f"expected a number above {last.seq:08d}, received {file.seq:08d}"
-        recent = sum(one.mode == "full" and file.day - one.day < WEEK for one in self._accepted)
+        recent = sum(other.mode == "full" and file.day - other.day < WEEK for other in self._accepted)
         limit = self._policy.full_files_a_week
         if limit and recent >= limit:
             return FileCode.F017, f"{recent} full files came within seven days, {limit} are agreed; it waits"
         # While earlier files are pending, people they add would be counted as missing.
         if file.absence and not self._busy and file.absence.percent > self._policy.absent_percent:
-            absent, held = file.absence.absent, file.absence.held
-            return FileCode.F018, f"{absent} of {held} people held are not in it; it waits for an operator"
-        return _OK
+            absent, total = file.absence.absent, file.absence.total
+            return FileCode.F018, f"{absent} of {total} people held are not in it; it waits for an operator"
+        return _NO_OBJECTION
 
 
-def repeats(file: File, files: Sequence[File]) -> bool:
+def is_repeat_full_file(file: StreamFile, files: Sequence[StreamFile]) -> bool:
     """Whether a file mostly repeats known data: a full file that follows a completed feed file."""
-    return file.mode == "full" and any(one.status == "complete" for one in files)
+    return file.mode == "full" and any(other.status == "complete" for other in files)
 
 
-def snapshot_moment(now: datetime, last_window_end: datetime | None) -> datetime:
+def next_snapshot_time(now: datetime, last_window_end: datetime | None) -> datetime:
     """Return the snapshot time for a requested full file, leaving neither a gap nor an overlap.
 
     ESR's windows end daily at the same local time, midnight unless a file shows otherwise. The request names the next
@@ -209,5 +209,5 @@ def snapshot_moment(now: datetime, last_window_end: datetime | None) -> datetime
     """
     at = last_window_end.time() if last_window_end else time()
     after = max(now, last_window_end) if last_window_end else now
-    moment = datetime.combine(after.date(), at)
-    return moment if moment > after else moment + timedelta(days=1)
+    snapshot_at = datetime.combine(after.date(), at)
+    return snapshot_at if snapshot_at > after else snapshot_at + timedelta(days=1)

@@ -9,12 +9,12 @@ import msgspec
 import structlog
 
 from services.ingest import store
-from services.ingest.towards_esr.store import keep_codes
+from services.ingest.towards_esr.store import save_error_codes
 from shared import events, outcomes
 from shared.accounting import Fate, Range
 from shared.codes import MessageCode
 from shared.db.ledger import FileKey
-from shared.db.unit import Unit, Work
+from shared.db.unit import UnitOfWork, UnitOfWorkFactory
 from shared.errors import RecordError
 from shared.messaging.message import Message
 
@@ -23,89 +23,89 @@ QUEUE: Final = "ingest.outcomes"
 log = structlog.get_logger(__name__)
 
 
-class Accountant:
+class FileAccountant:
     """Consumes the line outcomes that the other services report."""
 
-    def __init__(self, work: Work) -> None:
+    def __init__(self, work: UnitOfWorkFactory) -> None:
         self._work = work
 
     async def on_outcomes(self, messages: Sequence[Message]) -> None:
         """Record line outcomes. A file is complete when its last record has one."""
-        said: list[tuple[FileKey, Range]] = []
+        spans: list[tuple[FileKey, Range]] = []
         codes: list[tuple[str, str, int, str]] = []
-        told: dict[FileKey, list[events.Told]] = defaultdict(list)
-        async with self._work.unit() as unit:
+        event_counts: dict[FileKey, list[events.Told]] = defaultdict(list)
+        async with self._work.unit() as uow:
             for message in messages:
                 try:
-                    found = outcomes.decode(message.body)
-                    said += [((found.vpd, found.file), span) for span in found.known()]
-                    codes += [(found.vpd, found.file, line, code) for line, code in found.codes]
+                    report = outcomes.decode_outcomes(message.body)
+                    spans += [((report.vpd, report.file), span) for span in report.known()]
+                    codes += [(report.vpd, report.file, line, code) for line, code in report.codes]
                     service = message.type.partition(".")[0]
-                    told[found.vpd, found.file] += [events.Told(service, *counts) for counts in found.told]
+                    event_counts[report.vpd, report.file] += [events.Told(service, *counts) for counts in report.told]
                 except (msgspec.DecodeError, ValueError):
-                    unit.put_aside(
+                    uow.publish_dead_letter(
                         message, QUEUE, RecordError(MessageCode.R901, "the message holds no fates this release knows")
                     )
-            await keep_codes(unit.connection, codes)
-            await account(unit, self._work, said, sorted(told), told)
+            await save_error_codes(uow.connection, codes)
+            await record_outcomes(uow, self._work, spans, sorted(event_counts), event_counts)
 
 
-async def account(
-    unit: Unit,
-    work: Work,
-    said: Iterable[tuple[FileKey, Range]],
+async def record_outcomes(
+    uow: UnitOfWork,
+    work: UnitOfWorkFactory,
+    spans: Iterable[tuple[FileKey, Range]],
     files: Sequence[FileKey],
-    told: Mapping[FileKey, Sequence[events.Told]] = MappingProxyType({}),
+    event_counts: Mapping[FileKey, Sequence[events.Told]] = MappingProxyType({}),
 ) -> None:
     """Add outcomes to their files' totals, and complete the files that are fully accounted for.
 
     ``event_counts`` gives the number of events derived from each file so far.
     """
-    held = await store.lock_accepted(unit.connection, files)
-    changes = await work.ledger.take_over(unit.connection, [one for one in said if one[0] in held])
-    for file, row in held.items():
-        fates = store.fates_of(row)
+    stored = await store.lock_accepted(uow.connection, files)
+    changes = await work.ledger.adopt_ranges(uow.connection, [entry for entry in spans if entry[0] in stored])
+    for file, row in stored.items():
+        fates = store.outcome_counts(row)
         fates.update(changes[file])
         del fates[Fate.PENDING]
-        before = store.told_of(row)
-        counts = _newest(before, told.get(file, ()))
+        before = store.stored_event_counts(row)
+        counts = _merge_event_counts(before, event_counts.get(file, ()))
         complete = row.status == "split" and sum(fates.values()) >= row.records
         if complete:
             log.info("file complete", vpd=row.vpd, file=row.name, records=row.records)
-        if complete or (row.status == "complete" and _again(before) < _again(counts)):
-            await tell_complete(unit, row, counts)
+        if complete or (row.status == "complete" and _republished_total(before) < _republished_total(counts)):
+            await publish_file_completed(uow, row, counts)
         if complete or changes[file] or counts != before:
-            moment = work.clock.now() if complete else None
-            await store.save_fates(unit.connection, row, fates, counts, complete_at=moment)
+            completed_at = work.clock.now() if complete else None
+            await store.save_outcomes(uow.connection, row, fates, counts, complete_at=completed_at)
 
 
-def _newest(held: Iterable[events.Told], said: Iterable[events.Told]) -> list[events.Told]:
+def _merge_event_counts(stored: Iterable[events.Told], received: Iterable[events.Told]) -> list[events.Told]:
     """Merge stored and received event counts, taking the maximum because counts only grow."""
-    found = {(one.service, one.shard): one for one in held}
-    for one in said:
-        was = found.get((one.service, one.shard), one)
-        most = events.Told(one.service, one.shard, max(was.count, one.count), max(was.again, one.again))
-        found[one.service, one.shard] = most
-    return [found[key] for key in sorted(found)]
+    merged = {(counter.service, counter.shard): counter for counter in stored}
+    for counter in received:
+        previous = merged.get((counter.service, counter.shard), counter)
+        highest = events.Told(counter.service, counter.shard, max(previous.count, counter.count), max(previous.again, counter.again))
+        merged[counter.service, counter.shard] = highest
+    return [merged[key] for key in sorted(merged)]
 
 
-def _again(told: Iterable[events.Told]) -> int:
-    return sum(one.again for one in told)
+def _republished_total(event_counts: Iterable[events.Told]) -> int:
+    return sum(counter.again for counter in event_counts)
 
 
-async def tell_complete(unit: Unit, row: store.AnyRow, told: Sequence[events.Told]) -> None:
+async def publish_file_completed(uow: UnitOfWork, row: store.AnyRow, event_counts: Sequence[events.Told]) -> None:
     """Publish that every record of a file has an outcome. Consumers act once they have all of its events.
 
     It is published again after a service republishes, because not all of ``event_counts`` is then needed.
     """
-    said = events.FileCompleted(
+    event = events.FileCompleted(
         vpd=row.vpd,
         cause=events.Cause(row.stream, row.name, row.number),
         status="complete",
         records=row.records,
         mode=row.mode,
         shows=row.current_run.isoformat() if row.current_run else "",
-        told=tuple(told),
-        previous=await store.before(unit.connection, row),
+        told=tuple(event_counts),
+        previous=await store.previous_file_number(uow.connection, row),
     )
-    unit.emit(said, row.name, row.number)
+    uow.emit(event, row.name, row.number)

@@ -8,21 +8,21 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.schema import FILES, OF_FOLDERS
 from services.ingest.store import describe
-from shared.choices import PAGE, FileStatus
+from shared.choices import DEFAULT_PAGE_SIZE, FileStatus
 
-SETTLED: Final[frozenset[FileStatus]] = frozenset({"complete", "quarantined", "refused", "discarded"})
+FINAL_STATUSES: Final[frozenset[FileStatus]] = frozenset({"complete", "quarantined", "refused", "discarded"})
 """Statuses of files that need no further processing."""
 
-UNSETTLED: Final[tuple[FileStatus, ...]] = tuple(one for one in get_args(FileStatus) if one not in SETTLED)
+PENDING_STATUSES: Final[tuple[FileStatus, ...]] = tuple(name for name in get_args(FileStatus) if name not in FINAL_STATUSES)
 
-_PLACE: Final = (FILES.c.received_at, FILES.c.name, FILES.c.sha256)
+_SORT_KEY: Final = (FILES.c.received_at, FILES.c.name, FILES.c.sha256)
 
 
 async def page(
     connection: AsyncConnection,
     vpd: str,
     after: str = "",
-    limit: int = PAGE,
+    limit: int = DEFAULT_PAGE_SIZE,
     *,
     before: str = "",
     status: FileStatus | None = None,
@@ -35,38 +35,38 @@ async def page(
     builds from LMS requests and responses are omitted; there may be thousands a day. Raises ValueError for an invalid
     cursor.
     """
-    asked: list[ColumnElement[bool] | TextClause] = [FILES.c.vpd == vpd]
+    conditions: list[ColumnElement[bool] | TextClause] = [FILES.c.vpd == vpd]
     if after:
-        asked.append(tuple_(*_PLACE) < tuple_(*_place(after)))
+        conditions.append(tuple_(*_SORT_KEY) < tuple_(*_parse_cursor(after)))
     if status:
-        asked.append(FILES.c.status == status)
+        conditions.append(FILES.c.status == status)
     if unsettled:
-        asked.append(FILES.c.status.in_(UNSETTLED))
+        conditions.append(FILES.c.status.in_(PENDING_STATUSES))
     if not requests:
-        asked.append(text(OF_FOLDERS))
+        conditions.append(text(OF_FOLDERS))
     if before:
-        asked.append(tuple_(*_PLACE) > tuple_(*_place(before)))
-    order = _PLACE if before else [column.desc() for column in _PLACE]
-    rows = (await connection.execute(select(FILES).where(*asked).order_by(*order).limit(limit))).all()
+        conditions.append(tuple_(*_SORT_KEY) > tuple_(*_parse_cursor(before)))
+    order = _SORT_KEY if before else [column.desc() for column in _SORT_KEY]
+    rows = (await connection.execute(select(FILES).where(*conditions).order_by(*order).limit(limit))).all()
     return [describe(row) for row in (reversed(rows) if before else rows)]
 
 
-async def of_name(connection: AsyncConnection, vpd: str, name: str) -> list[dict[str, Any]]:
+async def list_arrivals(connection: AsyncConnection, vpd: str, name: str) -> list[dict[str, Any]]:
     """Return every arrival of a name, in order of arrival."""
     query = select(FILES).where(FILES.c.vpd == vpd, FILES.c.name == name)
     rows = await connection.execute(query.order_by(FILES.c.received_at, FILES.c.number, FILES.c.sha256))
     return [describe(row) for row in rows]
 
 
-def place_of(file: dict[str, Any]) -> str:
+def cursor_for(file: dict[str, Any]) -> str:
     """Return the page cursor for a file."""
     return f"{file['received_at']}~{file['name']}~{file['sha256']}"
 
 
-def _place(after: str) -> tuple[datetime, str, str]:
-    moment, _, rest = after.partition("~")
+def _parse_cursor(after: str) -> tuple[datetime, str, str]:
+    timestamp, _, rest = after.partition("~")
     name, _, sha256 = rest.rpartition("~")
-    at = datetime.fromisoformat(moment)
+    at = datetime.fromisoformat(timestamp)
     if at.tzinfo is None:
         raise ValueError("a moment without its zone")
     return at, name, sha256

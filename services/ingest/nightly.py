@@ -1,29 +1,29 @@
 """The nightly tasks of ``ingest``: check that the day's file arrived, and purge expired archives."""
 
-from services.ingest.arrival.archive import Purge
-from services.ingest.arrival.watch import Watch
+from services.ingest.arrival.archive import ArchivePurger
+from services.ingest.arrival.watch import CalendarMonitor
 from shared.config import TrustConfig
-from shared.nights.duties import Duty, Night
+from shared.nights.duties import ScheduledTask, StepRun
 from shared.nights.schedule import Step
 
 
-def files_due(trust: TrustConfig) -> Step:
+def files_due_step(trust: TrustConfig) -> Step:
     """Return the schedule of the check that the day's file arrived."""
     return Step("files-due", trust.calendar.latest, "each", trust.calendar.days)
 
 
-def purge(_: TrustConfig) -> Step:
+def purge_step(_: TrustConfig) -> Step:
     """Return the schedule of the archive purge."""
     return Step("purge", "03:00")
 
 
-def duties(watch: Watch, archive: Purge) -> tuple[Duty, ...]:
+def build_tasks(monitor: CalendarMonitor, purger: ArchivePurger) -> tuple[ScheduledTask, ...]:
     """Return the scheduled tasks."""
 
-    async def look(night: Night) -> dict[str, int]:
-        return await watch.check(night.vpd, night.day)
+    async def check_files(night: StepRun) -> dict[str, int]:
+        return await monitor.check(night.vpd, night.day)
 
-    async def remove(night: Night) -> dict[str, int]:
-        return {"files": await archive.trust(night.vpd)}
+    async def purge_archive(night: StepRun) -> dict[str, int]:
+        return {"files": await purger.purge_trust(night.vpd)}
 
-    return Duty(files_due, look), Duty(purge, remove)
+    return ScheduledTask(files_due_step, check_files), ScheduledTask(purge_step, purge_archive)

@@ -13,7 +13,7 @@ from shared.esr.faults import Fault
 
 
 @dataclass(frozen=True, slots=True)
-class Checked:
+class FileCheckResult:
     """The result of validating a file. If ``faults`` is empty, it may be split into records."""
 
     stream: str
@@ -28,7 +28,7 @@ class Checked:
     warnings: tuple[Fault, ...] = ()
 
 
-class Place(msgspec.Struct, frozen=True, gc=False):
+class FileOffset(msgspec.Struct, frozen=True, gc=False):
     """A position between two records, from which reading can resume."""
 
     offset: int = 0
@@ -37,7 +37,7 @@ class Place(msgspec.Struct, frozen=True, gc=False):
 
 
 @dataclass(frozen=True, slots=True)
-class Report:
+class SnapshotReport:
     """A file that repeats everything each time. Only its new or changed rows are sent.
 
     ``name`` identifies the report format; reports of one format are compared with each other. ``current`` means it
@@ -49,7 +49,7 @@ class Report:
 
 
 @dataclass(frozen=True, slots=True)
-class RowKey:
+class ReportRowKey:
     """The key of a report row. ``moment`` distinguishes history rows and is otherwise empty."""
 
     user_idnumber: str
@@ -57,7 +57,7 @@ class RowKey:
     moment: str = ""
 
 
-class Line(msgspec.Struct, frozen=True, gc=False):
+class SourceLine(msgspec.Struct, frozen=True, gc=False):
     """One data record. ``after`` is the offset just past it.
 
     ``ignored`` is the outcome of a record that is not sent. ``warned`` means it has non-blocking warnings. ``key`` is
@@ -67,43 +67,43 @@ class Line(msgspec.Struct, frozen=True, gc=False):
     line: int
     type: str
     fields: dict[str, str]
-    after: Place
+    after: FileOffset
     faults: tuple[Fault, ...] = ()
     ignored: Fate | None = None
     warned: bool = False
-    key: RowKey | None = None
+    key: ReportRowKey | None = None
 
 
 @dataclass(frozen=True, slots=True)
-class Mention:
+class PersonMention:
     """A person named in a record. ``deleted`` means the record deletes them."""
 
     person_id: str
-    gone: bool
+    deleted: bool
 
 
-class Source(Protocol):
+class FileSource(Protocol):
     """A file format."""
 
     exchange: str
 
-    def name_of(self, name: str) -> str:
+    def canonical_name(self, name: str) -> str:
         """Return the name in the format's spelling. A name that does not match the format is unchanged."""
         ...
 
-    def identify(self, name: str) -> Checked:
+    def identify(self, name: str) -> FileCheckResult:
         """Return the details given by the name alone, for a file that could not be validated."""
         ...
 
-    def check(self, path: Path, name: str, vpd: str) -> Checked:
+    def check(self, path: Path, name: str, vpd: str) -> FileCheckResult:
         """Validate the file in one pass in bounded memory. Never raises for bad content; OSError propagates."""
         ...
 
-    def people(self, path: Path, name: str) -> Iterator[Mention]:
+    def read_people(self, path: Path, name: str) -> Iterator[PersonMention]:
         """Yield the people in a valid file's person records, in file order."""
         ...
 
-    def lines(self, path: Path, name: str, start: Place) -> Iterator[Line]:
+    def read_records(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
         """Yield the data records after ``start`` in a file that passed ``check``."""
         ...
 
@@ -112,6 +112,6 @@ class Source(Protocol):
 class ReportSource(Protocol):
     """A file format that has reports."""
 
-    def report(self, name: str) -> Report | None:
+    def report_for(self, name: str) -> SnapshotReport | None:
         """Return the snapshot report for this file name, or None if the file contains only changes."""
         ...

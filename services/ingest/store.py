@@ -11,9 +11,9 @@ from sqlalchemy import Row, func, select, text, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.domain import ACCEPTED, File, Ruling
+from services.ingest.domain import ACCEPTED_STATUSES, StreamFile, AdmissionDecision
 from services.ingest.schema import FILES, METADATA
-from services.ingest.source import Checked
+from services.ingest.source import FileCheckResult
 from shared.accounting import Fate, summary
 from shared.db import locks
 from shared.db.conditions import one_of
@@ -41,10 +41,10 @@ class Arrival:
 
 NEW: Final = 0
 KNOWN: Final = -1
-REGAINED: Final = -2
+RECOVERED: Final = -2
 
 
-async def add(connection: AsyncConnection, arrival: Arrival, moment: datetime) -> int:
+async def add_arrival(connection: AsyncConnection, arrival: Arrival, now: datetime) -> int:
     """Record an arrival. Return NEW, KNOWN (already seen), RECOVERED, or the number of repeats of these bytes.
 
     RECOVERED means that the archive had lost the file and it has been supplied again.
@@ -57,27 +57,27 @@ async def add(connection: AsyncConnection, arrival: Arrival, moment: datetime) -
         size=arrival.size,
         mtime_ns=arrival.mtime_ns,
         found_as=arrival.found_as,
-        received_at=moment,
+        received_at=now,
         status="received",
     )
     added = await connection.execute(row.on_conflict_do_nothing().returning(FILES.c.name))
     if added.first() is not None:
         return NEW
-    mine = is_arrival(arrival.vpd, arrival.name, arrival.sha256)
-    regained = update(FILES).where(mine, FILES.c.code == FileCode.F019)
-    if (await connection.execute(regained.values(code="", reason="", mtime_ns=arrival.mtime_ns))).rowcount:
-        return REGAINED
+    condition = is_arrival(arrival.vpd, arrival.name, arrival.sha256)
+    recovery = update(FILES).where(condition, FILES.c.code == FileCode.F019)
+    if (await connection.execute(recovery.values(code="", reason="", mtime_ns=arrival.mtime_ns))).rowcount:
+        return RECOVERED
     repeated = await connection.scalar(
         update(FILES)
-        .where(mine, FILES.c.mtime_ns < arrival.mtime_ns)
+        .where(condition, FILES.c.mtime_ns < arrival.mtime_ns)
         .values(repeats=FILES.c.repeats + 1, mtime_ns=arrival.mtime_ns, purged_at=None)
         .returning(FILES.c.repeats)
     )
     return repeated or KNOWN
 
 
-async def known(
-    connection: AsyncConnection, vpd: str, places: Sequence[tuple[str, int, int]]
+async def find_known(
+    connection: AsyncConnection, vpd: str, signatures: Sequence[tuple[str, int, int]]
 ) -> set[tuple[str, int, int]]:
     """Return which of these (name, size, modification time) were already ingested. Names are never purged.
 
@@ -85,32 +85,32 @@ async def known(
     """
     columns = {
         "vpd": vpd,
-        "name": [name for name, _, _ in places],
-        "size": [size for _, size, _ in places],
-        "mtime": [mtime for _, _, mtime in places],
+        "name": [name for name, _, _ in signatures],
+        "size": [size for _, size, _ in signatures],
+        "mtime": [mtime for _, _, mtime in signatures],
     }
     return {(row.name, row.size, row.mtime_ns) for row in await connection.execute(_KNOWN, columns)}
 
 
-async def unchecked(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[AnyRow]:
+async def list_unchecked(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[AnyRow]:
     """Return these trusts' arrivals that have not been validated, oldest first.
 
     Unnumbered files are numbered in this order. A file received over HTTP is dated by its arrival.
     """
     waiting = select(FILES).where(FILES.c.status == "received", one_of(FILES.c.vpd, vpds))
-    came = func.extract("epoch", FILES.c.received_at) * 1_000_000_000
-    age = func.coalesce(func.nullif(FILES.c.mtime_ns, 0), came)
+    received_ns = func.extract("epoch", FILES.c.received_at) * 1_000_000_000
+    age = func.coalesce(func.nullif(FILES.c.mtime_ns, 0), received_ns)
     query = waiting.order_by(FILES.c.vpd, age, FILES.c.name)
     return (await connection.execute(query)).all()
 
 
-async def set_checked(connection: AsyncConnection, vpd: str, name: str, sha256: str, checked: Checked) -> bool:
+async def set_checked(connection: AsyncConnection, vpd: str, name: str, sha256: str, checked: FileCheckResult) -> bool:
     """Store a validation result. Return False if another replica already did."""
     first = checked.faults[0] if checked.faults else None
     number = checked.number
     if not number and not first:
         number = int(await connection.scalar(_NEXT_NUMBER, {"vpd": vpd, "stream": checked.stream}) or 1)
-    done = await connection.execute(
+    result = await connection.execute(
         update(FILES)
         .where(is_arrival(vpd, name, sha256), FILES.c.status == "received")
         .values(
@@ -131,7 +131,7 @@ async def set_checked(connection: AsyncConnection, vpd: str, name: str, sha256: 
             current_run=checked.current_run,
         )
     )
-    return bool(done.rowcount)
+    return bool(result.rowcount)
 
 
 async def lock_trust(connection: AsyncConnection, vpd: str) -> None:
@@ -145,18 +145,18 @@ async def streams_with_waiting(connection: AsyncConnection) -> list[tuple[str, s
     return [(row.vpd, row.stream) for row in await connection.execute(query.order_by(FILES.c.vpd, FILES.c.stream))]
 
 
-RECENT: Final = 100
+RECENT_FILE_COUNT: Final = 100
 """How many of a stream's newest files can affect ordering. Far more than arrive in a week."""
 
 
-async def of_stream(connection: AsyncConnection, vpd: str, stream: str) -> list[File]:
+async def load_stream(connection: AsyncConnection, vpd: str, stream: str) -> list[StreamFile]:
     """Return a stream's waiting, accepted and discarded files.
 
     Finished files are included only if they are recent or share a name with a waiting file.
     """
-    rows = await connection.execute(_OF_STREAM, {"vpd": vpd, "stream": stream, "recent": RECENT})
+    rows = await connection.execute(_STREAM_FILES, {"vpd": vpd, "stream": stream, "recent": RECENT_FILE_COUNT})
     return [
-        File(
+        StreamFile(
             name=row.name,
             sha256=row.sha256,
             number=row.number,
@@ -173,12 +173,12 @@ async def of_stream(connection: AsyncConnection, vpd: str, stream: str) -> list[
     ]
 
 
-async def apply_ruling(connection: AsyncConnection, vpd: str, ruling: Ruling, *, bundled: bool) -> None:
+async def save_admission(connection: AsyncConnection, vpd: str, decision: AdmissionDecision, *, bundled: bool) -> None:
     """Store an admission decision, and whether the file's records are sent in bundles."""
     await connection.execute(
         update(FILES)
-        .where(is_arrival(vpd, ruling.file.name, ruling.file.sha256))
-        .values(status=ruling.status, code=ruling.code, reason=ruling.reason, bundled=bundled)
+        .where(is_arrival(vpd, decision.file.name, decision.file.sha256))
+        .values(status=decision.status, code=decision.code, reason=decision.reason, bundled=bundled)
     )
 
 
@@ -189,41 +189,41 @@ async def lock_accepted(connection: AsyncConnection, files: Sequence[tuple[str, 
     return {(row.vpd, row.name): row for row in rows}
 
 
-async def save_fates(
+async def save_outcomes(
     connection: AsyncConnection,
     row: AnyRow,
     fates: Counter[Fate],
-    told: Sequence[Told],
+    event_counts: Sequence[Told],
     *,
     complete_at: datetime | None,
 ) -> None:
     """Store a file's outcome totals, event counts and completion time."""
     values: dict[str, Any] = {
         "fates": {str(int(fate)): number for fate, number in sorted(fates.items()) if number},
-        "told": [msgspec.structs.astuple(one) for one in told],
+        "told": [msgspec.structs.astuple(counter) for counter in event_counts],
     }
     if complete_at is not None:
         values |= {"status": "complete", "completed_at": complete_at}
     await connection.execute(update(FILES).where(is_arrival(row.vpd, row.name, row.sha256)).values(values))
 
 
-def fates_of(row: AnyRow) -> Counter[Fate]:
+def outcome_counts(row: AnyRow) -> Counter[Fate]:
     """Return a file's line counts by outcome."""
     return Counter({Fate(int(fate)): number for fate, number in row.fates.items()})
 
 
-def told_of(row: AnyRow) -> list[Told]:
+def stored_event_counts(row: AnyRow) -> list[Told]:
     """Return the counts of events derived from a file."""
-    return [Told(*one) for one in row.told]
+    return [Told(*counter) for counter in row.told]
 
 
-async def before(connection: AsyncConnection, row: AnyRow) -> int:
+async def previous_file_number(connection: AsyncConnection, row: AnyRow) -> int:
     """Return the number of the complete file before this one in its stream, 0 when there is none."""
-    mine = (FILES.c.vpd == row.vpd) & (FILES.c.stream == row.stream) & (FILES.c.number < row.number)
-    return await connection.scalar(select(func.max(FILES.c.number)).where(mine, FILES.c.status == "complete")) or 0
+    condition = (FILES.c.vpd == row.vpd) & (FILES.c.stream == row.stream) & (FILES.c.number < row.number)
+    return await connection.scalar(select(func.max(FILES.c.number)).where(condition, FILES.c.status == "complete")) or 0
 
 
-async def overview(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
+async def list_all(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
     """Return every arrival of a trust with its status and totals, in order of arrival."""
     query = (
         select(FILES)
@@ -235,8 +235,8 @@ async def overview(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]
 
 def describe(row: AnyRow) -> dict[str, Any]:
     """Return one arrival as APIs and the command line show it."""
-    fates = fates_of(row)
-    accounted = summary(fates) if row.status in ACCEPTED else {}
+    fates = outcome_counts(row)
+    accounted = summary(fates) if row.status in ACCEPTED_STATUSES else {}
     reasons = {fate.reason: number for fate, number in fates.items() if fate.group in ("parked", "ignored")}
     return {
         "vpd": row.vpd,
@@ -268,7 +268,7 @@ _NEXT_NUMBER: Final = text(
     "SELECT COALESCE(max(number), 0) + 1 FROM ingest.files WHERE vpd = :vpd AND stream = :stream"
 )
 
-_OF_STREAM: Final = text(
+_STREAM_FILES: Final = text(
     "WITH stream AS MATERIALIZED ("
     "SELECT name, sha256, number, seq, mode, status, code, previous_run, current_run, released FROM ingest.files "
     "WHERE vpd = :vpd AND stream = :stream AND status NOT IN ('received', 'quarantined', 'refused')), "

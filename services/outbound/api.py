@@ -4,18 +4,18 @@ from fastapi import APIRouter, HTTPException
 
 from services.outbound import store
 from services.outbound.towards_esr import desk
-from services.outbound.towards_esr.completions import CompletionFiles
-from services.outbound.towards_esr.decisions import decide_on
-from services.outbound.towards_esr.desk import CompletionDesk
+from services.outbound.towards_esr.completions import CompletionFileService
+from services.outbound.towards_esr.decisions import apply_decision
+from services.outbound.towards_esr.desk import CompletionCommands
 from shared.config import BridgeConfig
 from shared.contracts import outbound as contract
-from shared.db.engine import Reader
-from shared.db.unit import Work
+from shared.db.engine import TrustReader
+from shared.db.unit import UnitOfWorkFactory
 from shared.json_types import Json
 from shared.service.routing import Vpd, handle
 
 
-def make_router(reader: Reader, config: BridgeConfig, completions: CompletionFiles, work: Work) -> APIRouter:
+def make_router(reader: TrustReader, config: BridgeConfig, completions: CompletionFileService, work: UnitOfWorkFactory) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["outbound"])
 
@@ -23,7 +23,7 @@ def make_router(reader: Reader, config: BridgeConfig, completions: CompletionFil
     async def get_summary(vpd: Vpd) -> Json:
         """Count accounts, certifications, evidence items and completions by state."""
         async with reader.trust(vpd) as connection:
-            return await store.counts(connection, vpd)
+            return await store.count_by_state(connection, vpd)
 
     @handle(router, contract.WRITE_COMPLETION_FILE, refusal_code=False)
     async def write_completion_file(vpd: Vpd, body: contract.FileOrder | None = None) -> Json:
@@ -31,26 +31,26 @@ def make_router(reader: Reader, config: BridgeConfig, completions: CompletionFil
         if config.trust(vpd) is None:
             raise HTTPException(404, "this bridge does not serve that trust")
         day = int(body.day.strftime("%Y%m%d")) if body and body.day else 0
-        written = await (completions.night(vpd, day) if day else completions.write(vpd))
+        written = await (completions.rerun_cut_off(vpd, day) if day else completions.write(vpd))
         await completions.deliver()
         if body:
-            await CompletionDesk(work, body.who).wrote(vpd, body.why, day, written)
+            await CompletionCommands(work, body.who).record_file_request(vpd, body.why, day, written)
         return {"completions": written}
 
     @handle(router, contract.LIST_CASES)
     async def list_cases(vpd: Vpd, query: contract.CaseQuery) -> list[Json]:
         """List the completions that need an operator. For the next page, give the last person and key."""
         async with reader.trust(vpd) as connection:
-            return await desk.open_cases(connection, vpd, person_id=query.person_id, key=query.key, limit=query.limit)
+            return await desk.list_open_cases(connection, vpd, person_id=query.person_id, key=query.key, limit=query.limit)
 
     @handle(router, contract.SET_LAST_FILE, refusal_code=False)
     async def set_last_file(vpd: Vpd, body: contract.LastFile) -> Json:
         """Continue numbering after the last file that ESR received. Lowering the number is refused with 409."""
-        return await completions.numbers.go_on_after(vpd, body.last_file, body.until, body.who, body.why)
+        return await completions.numbers.continue_after(vpd, body.last_file, body.until, body.who, body.why)
 
     @handle(router, contract.DECIDE_COMPLETION, refusal_code=False)
     async def decide_completion(vpd: Vpd, body: contract.CompletionDecision) -> Json:
         """Resend, withdraw or abandon a completion with the next file. 409 if its state does not allow that."""
-        return await decide_on(CompletionDesk(work, body.who), vpd, body)
+        return await apply_decision(CompletionCommands(work, body.who), vpd, body)
 
     return router

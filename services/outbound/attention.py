@@ -7,69 +7,69 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts.desk import open_questions
-from services.outbound.gates import ACCOUNT_GATE
+from services.outbound.accounts.desk import count_pending_decisions
+from services.outbound.gates import ACCOUNT_BARRIER
 from services.outbound.lms import standing
 from services.outbound.schema import COMPLETION_CASES, REFUSED_LEARNING
-from shared.attention.matters import Matter, What
+from shared.attention.matters import Issue, IssueKind
 from shared.config import TrustConfig
 from shared.errors import LmsBusyError
 from shared.esr.specification.layout import SEQUENCE_SPAN
 
-COUNTED: Final = 10_000
+MAX_COUNTED: Final = 10_000
 """The most items counted per trust. A higher count would not change what to do."""
 
-MORNING: Final = timedelta(hours=10)
+FILE_ARRIVAL_WINDOW: Final = timedelta(hours=10)
 """A day's files arrive by this time. The people in them should have accounts a day later."""
 
 
-async def matters(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:
+async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
     """Return the decisions waiting for an operator, and the records that an LMS has not accepted."""
     sites = await standing.load(connection, [trust.vpd for trust in trusts])
     # A busy LMS is only slow. It is retried and needs no attention.
-    away = {vpd: site.circuit.code for vpd, site in sites.items() if site.circuit.code not in ("", LmsBusyError.code)}
-    found = [Matter(vpd, What.LMS_WAITS, 1, code) for vpd, code in away.items()]
-    for vpd in await connection.scalars(_ASKING, {"vpd": [trust.vpd for trust in trusts]}):
-        asked = await open_questions(connection, vpd)
-        found.append(Matter(vpd, What.SUSPENSIONS, asked["suspensions"]))
-        found.append(Matter(vpd, What.MATCHES, asked["matches"]))
-    before = int((now - MORNING).strftime("%Y%m%d")) * SEQUENCE_SPAN
-    said = {"vpd": [trust.vpd for trust in trusts], "day": now.date(), "before": before}
-    rows = await connection.execute(_NOT_TAKEN, said)
-    return found + [Matter(row.vpd, What(row.what), row.number, row.code) for row in rows]
+    unavailable = {vpd: site.circuit.code for vpd, site in sites.items() if site.circuit.code not in ("", LmsBusyError.code)}
+    issues = [Issue(vpd, IssueKind.LMS_WAITS, 1, code) for vpd, code in unavailable.items()]
+    for vpd in await connection.scalars(_TRUSTS_WITH_QUESTIONS, {"vpd": [trust.vpd for trust in trusts]}):
+        questions = await count_pending_decisions(connection, vpd)
+        issues.append(Issue(vpd, IssueKind.SUSPENSIONS, questions["suspensions"]))
+        issues.append(Issue(vpd, IssueKind.MATCHES, questions["matches"]))
+    before = int((now - FILE_ARRIVAL_WINDOW).strftime("%Y%m%d")) * SEQUENCE_SPAN
+    params = {"vpd": [trust.vpd for trust in trusts], "day": now.date(), "before": before}
+    rows = await connection.execute(_DELIVERY_ISSUES, params)
+    return issues + [Issue(row.vpd, IssueKind(row.what), row.number, row.code) for row in rows]
 
 
-_ASKING: Final = text("""
+_TRUSTS_WITH_QUESTIONS: Final = text("""
 SELECT vpd FROM outbound.matches WHERE vpd = ANY(CAST(:vpd AS text[])) AND state = 'asked' UNION
 SELECT vpd FROM outbound.guards WHERE vpd = ANY(CAST(:vpd AS text[])) AND released_at IS NULL
 """)
 """Trusts that may have a decision waiting for an operator."""
 
-_NOT_TAKEN: Final = text(f"""
-SELECT t.vpd, '{What.ACCOUNTS_MISSING}' AS what, '' AS code, count(*) AS number
+_DELIVERY_ISSUES: Final = text(f"""
+SELECT t.vpd, '{IssueKind.ACCOUNTS_MISSING}' AS what, '' AS code, count(*) AS number
 FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
     SELECT FROM outbound.accounts a
     WHERE a.vpd = t.vpd AND a.dirty AND a.file_no < :before AND a.seen IS NULL AND a.refused = ''
-        AND a.matched <> 'asked' AND (a.closes_on IS NULL OR a.closes_on > :day) AND {ACCOUNT_GATE} LIMIT {COUNTED}
+        AND a.matched <> 'asked' AND (a.closes_on IS NULL OR a.closes_on > :day) AND {ACCOUNT_BARRIER} LIMIT {MAX_COUNTED}
 ) missing GROUP BY t.vpd
 UNION ALL
-SELECT t.vpd, '{What.ACCOUNTS_REFUSED}', refused.code, count(*)
+SELECT t.vpd, '{IssueKind.ACCOUNTS_REFUSED}', refused.code, count(*)
 FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
-    SELECT a.refused AS code FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.refused <> '' LIMIT {COUNTED}
+    SELECT a.refused AS code FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.refused <> '' LIMIT {MAX_COUNTED}
 ) refused GROUP BY t.vpd, refused.code
 UNION ALL
-SELECT t.vpd, '{What.LEARNING_REFUSED}', refused.code, count(*)
+SELECT t.vpd, '{IssueKind.LEARNING_REFUSED}', refused.code, count(*)
 FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
-    SELECT d.code FROM outbound.deliveries d WHERE d.vpd = t.vpd AND {REFUSED_LEARNING} LIMIT {COUNTED}
+    SELECT d.code FROM outbound.deliveries d WHERE d.vpd = t.vpd AND {REFUSED_LEARNING} LIMIT {MAX_COUNTED}
 ) refused GROUP BY t.vpd, refused.code
 UNION ALL
-SELECT t.vpd, '{What.JOBS_REFUSED}', refused.code, count(*)
+SELECT t.vpd, '{IssueKind.JOBS_REFUSED}', refused.code, count(*)
 FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
     SELECT a.jobs_refused AS code FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.jobs_refused <> ''
-    UNION ALL SELECT h.refused FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.refused <> '' LIMIT {COUNTED}
+    UNION ALL SELECT h.refused FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.refused <> '' LIMIT {MAX_COUNTED}
 ) refused GROUP BY t.vpd, refused.code
 UNION ALL
-SELECT c.vpd, '{What.COMPLETIONS}', c.code, count(*)
+SELECT c.vpd, '{IssueKind.COMPLETIONS}', c.code, count(*)
 FROM outbound.completions c WHERE c.vpd = ANY(CAST(:vpd AS text[])) AND {COMPLETION_CASES}
 GROUP BY c.vpd, c.code
 """)  # noqa: S608 - made of constants

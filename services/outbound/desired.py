@@ -10,18 +10,18 @@ from sqlalchemy import TextClause, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.schema import HIERARCHY
-from services.outbound.wanted import closes_on
+from services.outbound.wanted import suspension_date
 from shared import events
 from shared.config.accounts import AccountPolicy
 from shared.db.bulk import build_bulk_insert
 
 
-async def note_people(
-    connection: AsyncConnection, said: Sequence[events.PersonEvent], policies: Mapping[str, AccountPolicy]
+async def upsert_people(
+    connection: AsyncConnection, received: Sequence[events.PersonEvent], policies: Mapping[str, AccountPolicy]
 ) -> None:
     """Store each person's latest state, with the suspension date from the trust's policy."""
     newest: dict[tuple[str, ...], events.PersonEvent] = {}
-    for event in sorted(said, key=lambda one: one.person.revision):
+    for event in sorted(received, key=lambda item: item.person.revision):
         newest[event.vpd, event.person.person_id] = event
     await upsert(
         connection,
@@ -32,7 +32,7 @@ async def note_people(
                 "file_no": event.cause.file_no,
                 "stream": event.cause.stream or "feed",
                 "person": msgspec.json.encode(event.person).decode(),
-                "closes_on": closes_on(event.person, policies[event.vpd]) if event.vpd in policies else None,
+                "closes_on": suspension_date(event.person, policies[event.vpd]) if event.vpd in policies else None,
             }
             for key, event in newest.items()
         },
@@ -40,13 +40,13 @@ async def note_people(
     )
 
 
-async def redeliver_to_others(connection: AsyncConnection, said: Sequence[events.PersonEvent]) -> None:
+async def redeliver_on_relink(connection: AsyncConnection, received: Sequence[events.PersonEvent]) -> None:
     """Redeliver the training of people whose record has been linked to, or unlinked from, a duplicate.
 
     It now belongs in another account. Call this before ``upsert_people``.
     """
     newest = {
-        (event.vpd, event.person.person_id): event.person for event in sorted(said, key=lambda one: one.person.revision)
+        (event.vpd, event.person.person_id): event.person for event in sorted(received, key=lambda item: item.person.revision)
     }
     people = [(vpd, person) for (vpd, _), person in newest.items()]
     columns = {
@@ -55,14 +55,14 @@ async def redeliver_to_others(connection: AsyncConnection, said: Sequence[events
         "revision": [person.revision for _, person in people],
         "same_as": [person.same_as for _, person in people],
     }
-    for vpd, person_id in (await connection.execute(_OTHERS, columns)).all():
+    for vpd, person_id in (await connection.execute(_RELINKED, columns)).all():
         await connection.execute(REDELIVER, {"vpd": vpd, "person_id": person_id})
 
 
-async def note_hierarchies(connection: AsyncConnection, said: Sequence[events.HierarchyChanged]) -> None:
+async def upsert_hierarchies(connection: AsyncConnection, received: Sequence[events.HierarchyChanged]) -> None:
     """Store the latest state of each organisation and position."""
     newest: dict[tuple[str, ...], events.HierarchyChanged] = {}
-    for event in sorted(said, key=lambda one: one.revision):
+    for event in sorted(received, key=lambda item: item.revision):
         newest[event.vpd, event.kind, event.key] = event
     rows = {
         key: {
@@ -75,28 +75,28 @@ async def note_hierarchies(connection: AsyncConnection, said: Sequence[events.Hi
     await upsert(connection, _HIERARCHY, rows, ("vpd", "kind", "key"))
 
 
-async def note_achievements(
-    connection: AsyncConnection, said: Sequence[events.AchievementEvent | events.CompetenceWithdrawn]
+async def upsert_achievements(
+    connection: AsyncConnection, received: Sequence[events.AchievementEvent | events.CompetenceWithdrawn]
 ) -> None:
     """Store whether each achievement is currently desired in the LMS.
 
     Withdrawal cancels an undelivered achievement. A delivered one stays unless the trust chooses to withdraw it.
     """
     newest: dict[tuple[str, ...], events.AchievementEvent | events.CompetenceWithdrawn] = {}
-    for event in sorted(said, key=lambda one: one.revision):
+    for event in sorted(received, key=lambda item: item.revision):
         newest[event.vpd, event.person_id, event.key] = event
     await upsert(
         connection,
         _DELIVERIES,
         {
-            key: {"revision": event.revision, "file_no": event.cause.file_no} | _delivery(event)
+            key: {"revision": event.revision, "file_no": event.cause.file_no} | _delivery_columns(event)
             for key, event in newest.items()
         },
         ("vpd", "person_id", "key"),
     )
 
 
-def _delivery(event: events.AchievementEvent | events.CompetenceWithdrawn) -> dict[str, str]:
+def _delivery_columns(event: events.AchievementEvent | events.CompetenceWithdrawn) -> dict[str, str]:
     if isinstance(event, events.CompetenceWithdrawn):
         state = "withdrawing" if event.withdraw else "withdrawn"
         return {"kind": "certification", "content": "{}", "state": state}
@@ -104,21 +104,21 @@ def _delivery(event: events.AchievementEvent | events.CompetenceWithdrawn) -> di
     return {"kind": kind, "content": msgspec.json.encode(event).decode(), "state": "wanted"}
 
 
-async def note_mirrors(connection: AsyncConnection, said: Sequence[events.CompetenceMirrored]) -> None:
+async def upsert_mirrors(connection: AsyncConnection, received: Sequence[events.CompetenceMirrored]) -> None:
     """Store ESR's own copies of completions, whether they arrive before or after the completion.
 
     If ESR deletes its copy, a completion that was withheld because of it is reconsidered.
     """
     newest = {
         (event.vpd, event.person_id, event.competence_id, event.completed_on): (event.revision, event.ended)
-        for event in sorted(said, key=lambda one: (one.revision, not one.ended))
+        for event in sorted(received, key=lambda item: (item.revision, not item.ended))
     }
     if newest:
         names = ("vpd", "person_id", "competence_id", "completed_on", "revision", "ended")
-        columns = zip(*(key + word for key, word in sorted(newest.items())), strict=True)
-        words = {name: list(column) for name, column in zip(names, columns, strict=True)}
-        await connection.execute(_MIRRORS, words)
-        await connection.execute(_NOT_HELD, words)
+        columns = zip(*(key + state for key, state in sorted(newest.items())), strict=True)
+        params = {name: list(column) for name, column in zip(names, columns, strict=True)}
+        await connection.execute(_MIRRORS, params)
+        await connection.execute(_RECHECK_COMPLETIONS, params)
 
 
 async def upsert(
@@ -154,7 +154,7 @@ ON CONFLICT (vpd, person_id) DO UPDATE SET revision = excluded.revision, file_no
 WHERE held.revision < excluded.revision
 """)
 
-_OTHERS: Final = text("""
+_RELINKED: Final = text("""
 SELECT t.vpd, t.person_id FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:revision AS bigint[]),
     CAST(:same_as AS text[])) AS t(vpd, person_id, revision, same_as) CROSS JOIN LATERAL (
     SELECT a.person->>'same_as' AS same_as FROM outbound.accounts a
@@ -195,20 +195,20 @@ ON CONFLICT (vpd, person_id, key) DO UPDATE SET revision = excluded.revision, fi
 WHERE held.revision < excluded.revision
 """)
 
-_SAID: Final = """unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:competence_id AS text[]),
+_MIRROR_ROWS: Final = """unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:competence_id AS text[]),
     CAST(:completed_on AS text[]), CAST(:revision AS bigint[]), CAST(:ended AS boolean[]))
     AS t(vpd, person_id, competence_id, completed_on, revision, ended)"""
 
 _MIRRORS: Final = text(
     "INSERT INTO outbound.mirrors AS held (vpd, person_id, competence_id, completed_on, revision, ended) "
-    f"SELECT * FROM {_SAID} ON CONFLICT (vpd, person_id, competence_id, completed_on) "
+    f"SELECT * FROM {_MIRROR_ROWS} ON CONFLICT (vpd, person_id, competence_id, completed_on) "
     "DO UPDATE SET revision = excluded.revision, ended = excluded.ended "
     "WHERE (held.revision, NOT held.ended) < (excluded.revision, NOT excluded.ended)"
 )
 
-_NOT_HELD: Final = text(
+_RECHECK_COMPLETIONS: Final = text(
     "UPDATE outbound.completions SET look_on = '0001-01-01' WHERE (vpd, person_id, key) IN ("
-    f"SELECT c.vpd, c.person_id, c.key FROM {_SAID} JOIN outbound.completions c USING (vpd, person_id) "
+    f"SELECT c.vpd, c.person_id, c.key FROM {_MIRROR_ROWS} JOIN outbound.completions c USING (vpd, person_id) "
     "WHERE t.ended AND c.state = 'held_by_esr' AND c.content->>'competence_id' = t.competence_id "
     "AND c.content->>'achieved_on' = t.completed_on ORDER BY 1, 2, 3 FOR UPDATE OF c)"
 )

@@ -10,33 +10,33 @@ from typing import Literal
 
 from shared.lms.writer_port import Account
 
-Operation = Literal["ensure_account", "update_account", "suspend", "reactivate"]
+AccountOperation = Literal["ensure_account", "update_account", "suspend", "reactivate"]
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class AccountStep:
     """The next operation for one account, and the account as it is once that is done."""
 
-    operation: Operation
+    operation: AccountOperation
     account: Account
 
     @property
-    def last(self) -> bool:
+    def is_final(self) -> bool:
         """Whether the account is then in its desired state. A reactivated one may still need updating."""
         return self.operation != "reactivate"
 
 
-def next_step(wanted: Account, seen: Account | None, *, reactivates: bool = True) -> Step | None:
+def next_step(desired: Account, current: Account | None, *, reactivates: bool = True) -> AccountStep | None:
     """Return the next step, or None if the LMS is up to date.
 
     ``reactivates`` is whether the trust lets the bridge reactivate accounts; otherwise an operator does it in the LMS.
     An account is never created only to be suspended. A suspended account is not otherwise changed, because a removed
     person's details are no longer known.
     """
-    if seen is None:
-        return None if wanted.suspended else Step("ensure_account", wanted)
-    if wanted.suspended:
-        return None if seen.suspended else Step("suspend", replace(seen, suspended=True))
-    if seen.suspended:
-        return Step("reactivate", replace(seen, suspended=False)) if reactivates else None
-    return None if wanted == seen else Step("update_account", wanted)
+    if current is None:
+        return None if desired.suspended else AccountStep("ensure_account", desired)
+    if desired.suspended:
+        return None if current.suspended else AccountStep("suspend", replace(current, suspended=True))
+    if current.suspended:
+        return AccountStep("reactivate", replace(current, suspended=False)) if reactivates else None
+    return None if desired == current else AccountStep("update_account", desired)

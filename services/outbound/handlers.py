@@ -4,24 +4,24 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Final, TypeVar
 
 from services.outbound import desired
-from services.outbound.gates import Gatekeeper
+from services.outbound.gates import BarrierOpener
 from services.outbound.towards_esr import notes
 from shared import events
 from shared.config.accounts import AccountPolicy
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.message import Message
 
 QUEUE: Final = "outbound.events"
 
-Kind = TypeVar("Kind", bound=events.Event)
+EventT = TypeVar("EventT", bound=events.Event)
 
-_APART: Final[tuple[tuple[Callable[..., Awaitable[None]], tuple[type[events.Event], ...]], ...]] = (
-    (notes.note_wanted, notes.WANTED),
-    (notes.note_answers, (events.CompletionAnswer,)),
-    (notes.note_overdue, (events.ConfirmationOverdue,)),
-    (notes.note_file_answers, (events.CompletionFileAnswered,)),
-    (desired.note_mirrors, (events.CompetenceMirrored,)),
-    (desired.redeliver_to_others, (events.PersonEvent,)),
+_SEPARATE_WRITERS: Final[tuple[tuple[Callable[..., Awaitable[None]], tuple[type[events.Event], ...]], ...]] = (
+    (notes.upsert_completions, notes.COMPLETION_EVENTS),
+    (notes.save_confirmations, (events.CompletionAnswer,)),
+    (notes.mark_overdue, (events.ConfirmationOverdue,)),
+    (notes.save_file_confirmations, (events.CompletionFileAnswered,)),
+    (desired.upsert_mirrors, (events.CompetenceMirrored,)),
+    (desired.redeliver_on_relink, (events.PersonEvent,)),
 )
 """Writers that run first, each in its own transaction.
 
@@ -32,33 +32,33 @@ Each transaction locks a table's rows once and in key order, so workers and repl
 class OutboundHandlers:
     """Message handlers of the ``outbound`` service."""
 
-    def __init__(self, work: Work, policies: Mapping[str, AccountPolicy]) -> None:
+    def __init__(self, work: UnitOfWorkFactory, policies: Mapping[str, AccountPolicy]) -> None:
         """``policies`` holds each trust's account policy, by VPD."""
         self._work = work
         self._policies = policies
-        self.gates = Gatekeeper(work, policies)
+        self.barrier_opener = BarrierOpener(work, policies)
 
     async def on_events(self, messages: Sequence[Message]) -> None:
         """Fold a batch of events into desired state."""
-        said = [events.decode(one.type, one.body) for one in messages if one.type in events.TYPES]
-        completed = _of(said, events.FileCompleted)
-        for note, kinds in _APART:
-            if found := _of(said, *kinds):
+        received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
+        completed = _of_type(received, events.FileCompleted)
+        for write, kinds in _SEPARATE_WRITERS:
+            if matching := _of_type(received, *kinds):
                 async with self._work.engine.begin() as connection:
-                    await note(connection, found)
+                    await write(connection, matching)
         async with self._work.engine.begin() as connection:
-            await desired.note_people(connection, _of(said, events.PersonEvent), self._policies)
-            await desired.note_hierarchies(connection, _of(said, events.HierarchyChanged))
-            await desired.note_achievements(connection, _of(said, events.AchievementEvent, events.CompetenceWithdrawn))
-            await notes.look_again(connection, _of(said, events.PersonEvent))
-            await self.gates.heard.note(connection, messages, completed)
+            await desired.upsert_people(connection, _of_type(received, events.PersonEvent), self._policies)
+            await desired.upsert_hierarchies(connection, _of_type(received, events.HierarchyChanged))
+            await desired.upsert_achievements(connection, _of_type(received, events.AchievementEvent, events.CompetenceWithdrawn))
+            await notes.requeue_for_people(connection, _of_type(received, events.PersonEvent))
+            await self.barrier_opener.barrier.record_received(connection, messages, completed)
         if completed:
-            await self.gates.open()
+            await self.barrier_opener.open()
 
-    async def give_up(self, message: Message, queue: str, error: Exception) -> None:
+    async def dead_letter_event(self, message: Message, queue: str, error: Exception) -> None:
         """Dead-letter an event that can never be handled, so that no barrier waits for it."""
-        await self.gates.heard.give_up(self._work, message, queue, error)
+        await self.barrier_opener.barrier.dead_letter(self._work, message, queue, error)
 
 
-def _of(said: Sequence[events.Event], *kinds: type[Kind]) -> list[Kind]:
-    return [event for event in said if isinstance(event, kinds)]
+def _of_type(received: Sequence[events.Event], *kinds: type[EventT]) -> list[EventT]:
+    return [event for event in received if isinstance(event, kinds)]

@@ -25,40 +25,40 @@ class TrustLocks:
     def __init__(self, engine: AsyncEngine, purpose: str) -> None:
         self._engine = engine
         self._purpose = purpose
-        self._turn = asyncio.Lock()
-        self._session: _Session | None = None
+        self._mutex = asyncio.Lock()
+        self._session: _LockSession | None = None
 
     @asynccontextmanager
     async def hold(self, vpd: str) -> AsyncIterator[bool]:
         """Try to lock a trust, and yield whether that succeeded. Two tasks must not request the same trust."""
         key = locks.make_outbound_key(self._purpose, vpd)
-        session = await self._take(key)
+        session = await self._acquire(key)
         try:
             yield session is not None
         finally:
             if session is not None:
-                await self._give_back(session, key)
+                await self._release(session, key)
 
-    async def _take(self, key: locks.LockKey) -> "_Session | None":
-        async with self._turn:
+    async def _acquire(self, key: locks.LockKey) -> "_LockSession | None":
+        async with self._mutex:
             if self._session is None:
-                self._session = await _Session.open(self._engine)
+                self._session = await _LockSession.open(self._engine)
             session = self._session
-            free = await self._ask(session, locks.try_lock_for_session, key)
-            session.held += free
+            acquired = await self._call(session, locks.try_lock_for_session, key)
+            session.lock_count += acquired
             await self._close_idle(session)
-            return session if free else None
+            return session if acquired else None
 
-    async def _give_back(self, session: "_Session", key: locks.LockKey) -> None:
-        async with self._turn:
+    async def _release(self, session: "_LockSession", key: locks.LockKey) -> None:
+        async with self._mutex:
             if session is self._session:  # else the connection was lost, and the lock with it
-                await self._ask(session, locks.unlock_for_session, key)
-                session.held -= 1
+                await self._call(session, locks.unlock_for_session, key)
+                session.lock_count -= 1
                 await self._close_idle(session)
 
-    async def _ask(
+    async def _call(
         self,
-        session: "_Session",
+        session: "_LockSession",
         function: Callable[[AsyncConnection, locks.LockKey], Awaitable[bool]],
         key: locks.LockKey,
     ) -> bool:
@@ -66,29 +66,29 @@ class TrustLocks:
             return await function(session.connection, key)
         except BaseException:
             self._session = None
-            await session.end()
+            await session.discard()
             raise
 
-    async def _close_idle(self, session: "_Session") -> None:
-        if not session.held:
+    async def _close_idle(self, session: "_LockSession") -> None:
+        if not session.lock_count:
             self._session = None
             await session.connection.close()
 
 
-class _Session:
+class _LockSession:
     """A connection that holds locks."""
 
     def __init__(self, connection: AsyncConnection) -> None:
         self.connection = connection
-        self.held = 0
+        self.lock_count = 0
 
     @classmethod
-    async def open(cls, engine: AsyncEngine) -> "_Session":
+    async def open(cls, engine: AsyncEngine) -> "_LockSession":
         """Take a connection from the pool, in autocommit mode."""
         connection = await engine.connect()
         return cls(await connection.execution_options(isolation_level="AUTOCOMMIT"))
 
-    async def end(self) -> None:
+    async def discard(self) -> None:
         """Release all locks by invalidating the connection, which must not return to the pool holding them."""
         await self.connection.invalidate()
         await self.connection.close()

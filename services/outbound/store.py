@@ -7,10 +7,10 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.schema import COMPLETIONS, DELIVERIES, METADATA, SCHEMA
 
-__all__ = ["METADATA", "SCHEMA", "count_account_warnings", "counts"]
+__all__ = ["METADATA", "SCHEMA", "count_account_warnings", "count_by_state"]
 
 
-async def counts(connection: AsyncConnection, vpd: str) -> dict[str, dict[str, int]]:
+async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, dict[str, int]]:
     """Return how many accounts, deliveries and completions of a trust are in which state."""
     number = func.count().label("number")
     accounts = await connection.execute(_ACCOUNT_STATES, {"vpd": vpd})
@@ -22,15 +22,15 @@ async def counts(connection: AsyncConnection, vpd: str) -> dict[str, dict[str, i
     completions = await connection.execute(
         select(COMPLETIONS.c.state, number).where(COMPLETIONS.c.vpd == vpd).group_by(COMPLETIONS.c.state)
     )
-    found: dict[str, dict[str, int]] = {
+    totals: dict[str, dict[str, int]] = {
         "accounts": {row.state: row.number for row in accounts},
         "certification": {},
         "evidence": {},
         "completions": {row.state: row.number for row in completions},
     }
     for row in deliveries:
-        found[row.kind][row.state] = row.number
-    return found
+        totals[row.kind][row.state] = row.number
+    return totals
 
 
 async def count_account_warnings(connection: AsyncConnection, vpd: str) -> dict[str, int]:

@@ -10,47 +10,47 @@ import structlog
 
 from services.outbound.accounts import policies
 from services.outbound.accounts.directory import Directory
-from services.outbound.accounts.due import Asked
-from services.outbound.accounts.missing import look_for_missing
-from services.outbound.accounts.round import AccountsRound
-from services.outbound.jobs.round import JobsRound
-from services.outbound.learning.round import LearningRound
+from services.outbound.accounts.due import WorkQuery
+from services.outbound.accounts.missing import check_for_missing
+from services.outbound.accounts.round import AccountSync
+from services.outbound.jobs.round import JobSync
+from services.outbound.learning.round import TrainingSync
 from services.outbound.lms import refused
 from services.outbound.lms.circuit import Circuit
-from services.outbound.lms.credentials import Credentials, fits, sealed
-from services.outbound.lms.deferred_results import NewsDesk
-from services.outbound.lms.site import Site
-from services.outbound.lms.standing import Standing
+from services.outbound.lms.credentials import CredentialFingerprint, verify_credentials, hash_credentials
+from services.outbound.lms.deferred_results import DeferredResultHandler
+from services.outbound.lms.site import LmsDrivers
+from services.outbound.lms.standing import LmsConnectionState
 from shared.config import TrustConfig
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.errors import ConfigurationError, LmsBusyError, LmsMisconfiguredError, TransientError
 from shared.lms.writer_port import Finding
-from shared.transient import code_of, is_of_database, is_transient, said_of
+from shared.transient import get_error_code, is_database_error, is_transient, safe_log_message
 
-NEWS_EVERY: Final = 60.0
+RESULTS_POLL_INTERVAL_SECONDS: Final = 60.0
 """Time between polls of an LMS that reports results later."""
 
-QUIET_SECONDS: Final = 3600.0
+IDLE_INTERVAL_SECONDS: Final = 3600.0
 """Time between checks of a trust with no pending work. Each check makes about a dozen queries."""
 
 log = structlog.get_logger(__name__)
 
 
 @dataclass(slots=True)
-class Visit:
+class LmsSession:
     """The drivers and sync passes for one LMS, built with ``credentials``. The drivers cache the site's state."""
 
-    site: Site
-    accounts: AccountsRound
+    site: LmsDrivers
+    accounts: AccountSync
     parts: Sequence[Callable[[], Awaitable[int]]]
-    learning: LearningRound | None
-    news: NewsDesk
+    training: TrainingSync | None
+    deferred_results: DeferredResultHandler
     credentials: bytes
-    applied: bool = False
+    policy_applied: bool = False
     """Whether the trust's current account policy has been applied."""
     checked: bool = False
     """Whether the site's set-up was checked and nothing has failed since."""
-    quiet_until: float = 0.0
+    idle_until: float = 0.0
     """When to check for work although none is due. Zero, meaning at once, until a check finds none."""
 
 
@@ -62,154 +62,154 @@ class TrustReconciler:
 
     def __init__(
         self,
-        work: Work,
+        work: UnitOfWorkFactory,
         trust: TrustConfig,
-        make_site: Callable[[], Awaitable[Site]],
+        make_site: Callable[[], Awaitable[LmsDrivers]],
         make_directory: Callable[[], Directory | None] = lambda: None,
     ) -> None:
         self.trust = trust
         self._work = work
         self._make_site = make_site
         self._make_directory = make_directory
-        self._credentials = Credentials(trust)
-        self._visit: Visit | None = None
+        self._credentials = CredentialFingerprint(trust)
+        self._session: LmsSession | None = None
 
     @property
-    def takes_jobs(self) -> bool:
+    def syncs_jobs(self) -> bool:
         """Whether job assignments are sent to the LMS."""
         return self.trust.lms.jobs_driver is not None and bool(self.trust.accounts.hierarchies)
 
-    def asked(self, today: date) -> Asked:
+    def work_query(self, today: date) -> WorkQuery:
         """Return the parameters that determine whether the trust has pending work."""
-        return Asked(self.takes_jobs, held=self._visit is not None and self._visit.accounts.held_on == today)
+        return WorkQuery(self.syncs_jobs, held=self._session is not None and self._session.accounts.held_on == today)
 
-    def wants_a_look(self, now: Standing, today: date) -> bool:
+    def is_poll_due(self, state: LmsConnectionState, today: date) -> bool:
         """Whether to poll an LMS with no pending work: unchecked, checked long ago, or import results expected."""
-        visit, moment = self._visit, monotonic()
+        session, now_monotonic = self._session, monotonic()
         return (
-            visit is None
-            or not visit.checked
-            or moment >= visit.quiet_until
-            or now.looked_on != today
-            or (visit.news.expected and moment >= now.news_at)
+            session is None
+            or not session.checked
+            or now_monotonic >= session.idle_until
+            or state.checked_on != today
+            or (session.deferred_results.is_supported and now_monotonic >= state.next_results_poll)
         )
 
-    async def may_go(self, now: Standing) -> bool:
+    async def can_attempt(self, state: LmsConnectionState) -> bool:
         """Whether the LMS may be tried: its backoff has ended, or the credentials have changed since it began."""
-        return now.circuit.lets_through(monotonic()) or not await fits(await self._credentials.read(), now.tried_with)
+        return state.circuit.allows_calls(monotonic()) or not await verify_credentials(await self._credentials.read(), state.credentials_hash)
 
-    async def run(self, now: Standing, keeper: str, *, due: bool) -> int:
+    async def run(self, state: LmsConnectionState, holder_id: str, *, due: bool) -> int:
         """Run one sync pass, update ``state``, and return the number of operations.
 
         ``holder_id`` identifies this process, which holds the lease. ``due`` is whether work is known to be pending.
         Raises failures that are not the LMS's.
         """
         credentials = await self._credentials.read()
-        if self._visit and (now.keeper != keeper or self._visit.credentials != credentials):
-            await self.leave()  # another process has held the lease, or the credentials changed, so caches may be stale
-        now.keeper = keeper
-        if not now.circuit.lets_through(monotonic()):
-            if await fits(credentials, now.tried_with):
+        if self._session and (state.lease_holder != holder_id or self._session.credentials != credentials):
+            await self.close_session()  # another process has held the lease, or the credentials changed, so caches may be stale
+        state.lease_holder = holder_id
+        if not state.circuit.allows_calls(monotonic()):
+            if await verify_credentials(credentials, state.credentials_hash):
                 return 0
-            now.circuit = Circuit()
+            state.circuit = Circuit()
         try:
-            return await self._round(now, credentials, due=due)
+            return await self._sync(state, credentials, due=due)
         except Exception as error:
-            circuit = self._pause(now, error)
+            circuit = self._backoff_for(state, error)
             if circuit is None:
                 raise  # do not back off from the LMS when our own database has failed
-            now.circuit = circuit
-            if self._visit is not None:
-                self._visit.checked = self._visit.checked and isinstance(error, LmsBusyError)
-            if not await fits(credentials, now.tried_with):
-                now.tried_with = await sealed(credentials)
-            reason = said_of(error) or type(error).__name__
-            log.warning("the LMS waits", vpd=self.trust.vpd, code=now.circuit.code, error=reason)
+            state.circuit = circuit
+            if self._session is not None:
+                self._session.checked = self._session.checked and isinstance(error, LmsBusyError)
+            if not await verify_credentials(credentials, state.credentials_hash):
+                state.credentials_hash = await hash_credentials(credentials)
+            reason = safe_log_message(error) or type(error).__name__
+            log.warning("the LMS waits", vpd=self.trust.vpd, code=state.circuit.code, error=reason)
         finally:
-            if self._visit is not None and self._visit.site.way is not None:
-                now.calls_until = monotonic() + self._visit.site.way.ahead
+            if self._session is not None and self._session.site.transport is not None:
+                state.calls_until = monotonic() + self._session.site.transport.backlog_seconds
         return 0
 
-    async def leave(self) -> None:
+    async def close_session(self) -> None:
         """Discard the cached site state and close its connections."""
-        visit, self._visit = self._visit, None
-        if visit is not None:
-            await visit.site.close()
+        session, self._session = self._session, None
+        if session is not None:
+            await session.site.close()
 
-    def _pause(self, now: Standing, error: Exception) -> Circuit | None:
+    def _backoff_for(self, state: LmsConnectionState, error: Exception) -> Circuit | None:
         """Return the circuit state to use after an error, or None if the error is not the LMS's."""
         if isinstance(error, LmsBusyError):
-            return now.circuit.slowed(monotonic(), error.code, error.retry_after_seconds)
+            return state.circuit.after_throttling(monotonic(), error.code, error.retry_after_seconds)
         if isinstance(error, LmsMisconfiguredError | ConfigurationError):
             code = error.finding if isinstance(error, LmsMisconfiguredError) else "configuration"
-            if all(one.code != code for one in now.findings):
-                now.findings = (Finding(code, error.sentence),)
-            return now.circuit.barred(monotonic(), f"{error.code} {now.findings[0].code}")
-        if is_of_database(error) or not is_transient(error):
+            if all(finding.code != code for finding in state.findings):
+                state.findings = (Finding(code, error.sentence),)
+            return state.circuit.after_misconfiguration(monotonic(), f"{error.code} {state.findings[0].code}")
+        if is_database_error(error) or not is_transient(error):
             return None
         if not isinstance(error, TransientError):
-            return now.circuit.opened(monotonic(), code_of(error))
+            return state.circuit.after_failure(monotonic(), get_error_code(error))
         if error.finding:
-            now.findings = (Finding(error.finding, error.sentence),)
-        return now.circuit.opened(monotonic(), f"{error.code} {error.finding}".strip(), error.retry_after_seconds)
+            state.findings = (Finding(error.finding, error.sentence),)
+        return state.circuit.after_failure(monotonic(), f"{error.code} {error.finding}".strip(), error.retry_after_seconds)
 
-    async def _round(self, now: Standing, credentials: bytes, *, due: bool) -> int:
+    async def _sync(self, state: LmsConnectionState, credentials: bytes, *, due: bool) -> int:
         """Check the site, then do any pending work."""
-        if self._visit is None:
-            self._visit = await self._begin(now, credentials)
-        visit = self._visit
-        await self._look_at_the_site(visit, now)
-        done = await visit.news.run()
-        now.news_at = monotonic() + NEWS_EVERY
-        if now.looked_on != (today := self._work.clock.today()):
-            done += await look_for_missing(self._work, self.trust.vpd, visit.site.accounts)
+        if self._session is None:
+            self._session = await self._open_session(state, credentials)
+        session = self._session
+        await self._check_site(session, state)
+        done = await session.deferred_results.run()
+        state.next_results_poll = monotonic() + RESULTS_POLL_INTERVAL_SECONDS
+        if state.checked_on != (today := self._work.clock.today()):
+            done += await check_for_missing(self._work, self.trust.vpd, session.site.accounts)
             async with self._work.engine.begin() as connection:
-                await refused.try_some(connection, self.trust.vpd, visit.site)
-            now.looked_on, visit.quiet_until = today, 0.0
-        if due or done or monotonic() >= visit.quiet_until:
-            visit.quiet_until = 0.0
-            done += await self._work_on(visit)
-            visit.quiet_until = 0.0 if done else monotonic() + QUIET_SECONDS
-        now.circuit = now.circuit.closed()
+                await refused.retry_sample(connection, self.trust.vpd, session.site)
+            state.checked_on, session.idle_until = today, 0.0
+        if due or done or monotonic() >= session.idle_until:
+            session.idle_until = 0.0
+            done += await self._run_parts(session)
+            session.idle_until = 0.0 if done else monotonic() + IDLE_INTERVAL_SECONDS
+        state.circuit = state.circuit.after_success()
         return done
 
-    async def _work_on(self, visit: Visit) -> int:
+    async def _run_parts(self, session: LmsSession) -> int:
         """Run each part in turn. One that must wait, such as for a file to be collected, does not block the rest."""
         done = 0
         busy: LmsBusyError | None = None
-        for part in visit.parts:
+        for part in session.parts:
             try:
                 done += await part()
             except LmsBusyError as error:
                 if error.retry_after_seconds is not None:  # this applies to the whole site
                     raise
                 busy = error
-        if not done and visit.learning is not None:
-            done = await visit.learning.run()
+        if not done and session.training is not None:
+            done = await session.training.run()
         if busy is not None and not done:
             raise busy
         return done
 
-    async def _begin(self, now: Standing, credentials: bytes) -> Visit:
+    async def _open_session(self, state: LmsConnectionState, credentials: bytes) -> LmsSession:
         """Create a new session. Raises ConfigurationError."""
         directory, site = self._make_directory(), await self._make_site()
-        if site.way is not None:
-            site.way.go_on(None if now.calls_until is None else now.calls_until - monotonic())
-        accounts = AccountsRound(self._work, self.trust, site.accounts, directory)
+        if site.transport is not None:
+            site.transport.inherit_backlog(None if state.calls_until is None else state.calls_until - monotonic())
+        accounts = AccountSync(self._work, self.trust, site.accounts, directory)
         parts = [accounts.run]
-        if site.jobs is not None and self.takes_jobs:
-            parts.insert(0, JobsRound(self._work, self.trust, site.jobs).run)
-        learning = LearningRound(self._work, self.trust, site.learning) if site.learning is not None else None
-        return Visit(site, accounts, parts, learning, NewsDesk(self._work, self.trust.vpd, site.channels), credentials)
+        if site.jobs is not None and self.syncs_jobs:
+            parts.insert(0, JobSync(self._work, self.trust, site.jobs).run)
+        learning = TrainingSync(self._work, self.trust, site.learning) if site.learning is not None else None
+        return LmsSession(site, accounts, parts, learning, DeferredResultHandler(self._work, self.trust.vpd, site.channels), credentials)
 
-    async def _look_at_the_site(self, visit: Visit, now: Standing) -> None:
+    async def _check_site(self, session: LmsSession, state: LmsConnectionState) -> None:
         """Have every driver check that the site would store what it is sent. Raises LmsMisconfiguredError."""
-        if not visit.applied:
+        if not session.policy_applied:
             await policies.apply_changes(self._work.engine, self.trust)
-            visit.applied = True
-        if visit.checked:
+            session.policy_applied = True
+        if session.checked:
             return
-        now.findings = tuple([finding for channel in visit.site.channels for finding in await channel.check()])
-        if now.findings:
-            raise LmsMisconfiguredError(now.findings[0].sentence, now.findings[0].code)
-        visit.checked = True
+        state.findings = tuple([finding for channel in session.site.channels for finding in await channel.check()])
+        if state.findings:
+            raise LmsMisconfiguredError(state.findings[0].sentence, state.findings[0].code)
+        session.checked = True

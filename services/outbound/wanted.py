@@ -13,13 +13,13 @@ from shared.lms.writer_port import Account, HierarchyItem, JobAssignment, Profil
 NO_MAIL_DOMAIN: Final = "no-mail.invalid"
 """An LMS requires an e-mail address, and ``.invalid`` is never deliverable (RFC 2606)."""
 
-AT_ONCE: Final = date.min
+IMMEDIATELY: Final = date.min
 
-_PARTS_OF_A_POSITION: Final = 4
+_POSITION_NAME_PARTS: Final = 4
 """ESR names a position ``number|title|staff group|role``."""
 
 
-def idnumber(vpd: str, key: str) -> str:
+def make_idnumber(vpd: str, key: str) -> str:
     """Return the LMS's key of a person, an assignment, an organisation or a position.
 
     The trust is part of it: ESR's ids repeat between trusts, and several trusts may share a site.
@@ -27,28 +27,28 @@ def idnumber(vpd: str, key: str) -> str:
     return f"{vpd}-{key}"
 
 
-def closes_on(person: Person, policy: AccountPolicy) -> date | None:
+def suspension_date(person: Person, policy: AccountPolicy) -> date | None:
     """Return the first day on which the person's account should be suspended, or None if it stays active.
 
     Withdrawn applicants, people outside the trust's restriction and duplicate records are suspended at once. A leaver
     is suspended after their last day and the trust's grace period.
     """
     if person.state in ("unknown", "out_of_scope") or person.same_as:
-        return AT_ONCE
+        return IMMEDIATELY
     if person.state != "leaver" or not policy.suspend_on_termination:
         return None
     if not person.termination_date:
-        return AT_ONCE
+        return IMMEDIATELY
     return date.fromisoformat(person.termination_date) + timedelta(days=1 + policy.suspend_after_days)
 
 
-def wanted_account(vpd: str, person: Person, policy: AccountPolicy, day: date, directory_name: str = "") -> Account:
+def desired_account(vpd: str, person: Person, policy: AccountPolicy, day: date, directory_name: str = "") -> Account:
     """Return the account a person should have on a business day, given their user name in the directory.
 
     ESR's rule: a temporary account from the conditional offer, and a permanent one with the same key from hire.
     """
-    key = idnumber(vpd, person.person_id)
-    closes = closes_on(person, policy)
+    key = make_idnumber(vpd, person.person_id)
+    suspend_on = suspension_date(person, policy)
     temporary = person.state == "applicant"
     return Account(
         idnumber=key,
@@ -59,49 +59,49 @@ def wanted_account(vpd: str, person: Person, policy: AccountPolicy, day: date, d
         email=person.email or f"{key}@{NO_MAIL_DOMAIN}",
         auth=(policy.applicant_auth or policy.auth) if temporary else policy.auth,
         account_type="TEMP" if temporary else "PERM",
-        suspended=closes is not None and closes <= day,
+        suspended=suspend_on is not None and suspend_on <= day,
         fields=tuple(
             field
             for mapping in policy.fields
-            if (mapping.applicants or not temporary) and (field := _field(vpd, person, mapping)) is not None
+            if (mapping.applicants or not temporary) and (field := _profile_field(vpd, person, mapping)) is not None
         ),
     )
 
 
-def as_owned(wanted: Account, seen: Account | None, matched: str) -> Account:
+def preserve_ownership(desired: Account, current: Account | None, matched: str) -> Account:
     """Adjust the desired account for an existing account's login, or for a clash with another account.
 
     A pre-existing account keeps its user name and authentication method, or its owner would be locked out. ``matched``
     is ``own`` if an operator decided that the account with this name or e-mail address is someone else's; the person
     then gets generated ones.
     """
-    if matched in ("linked", "asked") and seen is not None:
-        return replace(wanted, username=seen.username, auth=seen.auth)
+    if matched in ("linked", "asked") and current is not None:
+        return replace(desired, username=current.username, auth=current.auth)
     if matched == "own":
-        key = wanted.idnumber
-        return replace(wanted, username=key.lower(), email=f"{key}@{NO_MAIL_DOMAIN}")
-    return wanted
+        key = desired.idnumber
+        return replace(desired, username=key.lower(), email=f"{key}@{NO_MAIL_DOMAIN}")
+    return desired
 
 
-def looked_up(person: Person, policy: AccountPolicy) -> bool:
+def needs_directory_lookup(person: Person, policy: AccountPolicy) -> bool:
     """Whether the person's user name is to be looked up in the trust's directory."""
-    wants = policy.username == "directory" or policy.link.by == "directory"
-    return wants and person.state in ("employee", "leaver") and bool(person.employee_number)
+    uses_directory = policy.username == "directory" or policy.link.by == "directory"
+    return uses_directory and person.state in ("employee", "leaver") and bool(person.employee_number)
 
 
-def wanted_jobs(vpd: str, person: Person, policy: AccountPolicy) -> dict[str, JobAssignment]:
+def desired_jobs(vpd: str, person: Person, policy: AccountPolicy) -> dict[str, JobAssignment]:
     """Return the job assignments a person should have, by idnumber."""
     if not policy.jobs or person.same_as:
         return {}
-    return {job.idnumber: job for job in (_job(vpd, person, one) for one in person.jobs)}
+    return {job.idnumber: job for job in (_job_assignment(vpd, person, assignment) for assignment in person.jobs)}
 
 
-def ended_jobs(seen: Mapping[str, JobAssignment], person: Person) -> dict[str, JobAssignment]:
+def ended_jobs(current: Mapping[str, JobAssignment], person: Person) -> dict[str, JobAssignment]:
     """Return the jobs of a suspended account. They are retained for the record, with an end date."""
-    from_seen = {}
-    for key, job in seen.items():
+    ended = {}
+    for key, job in current.items():
         end = job.end or person.termination_date
-        from_seen[key] = JobAssignment(
+        ended[key] = JobAssignment(
             job.idnumber,
             job.account,
             job.full_name,
@@ -112,57 +112,57 @@ def ended_jobs(seen: Mapping[str, JobAssignment], person: Person) -> dict[str, J
             job.manager,
             job.manager_job,
         )
-    return from_seen
+    return ended
 
 
-def wanted_item(vpd: str, said: HierarchyChanged) -> HierarchyItem | None:
+def desired_hierarchy_item(vpd: str, event: HierarchyChanged) -> HierarchyItem | None:
     """Return the desired hierarchy item for an organisation or position, or None if it has ended.
 
     Hierarchy items are never deleted, because Totara silently removes them from job assignments. Positions are not
     nested; job assignments link them to organisations.
     """
-    if not said.active or not said.name:
+    if not event.active or not event.name:
         return None
-    name = title(said.name) if said.kind == "position" else said.name
-    parent = idnumber(vpd, said.parent) if said.parent and said.kind == "organisation" else ""
-    return HierarchyItem(said.kind, idnumber(vpd, said.key), name, parent)
+    name = position_title(event.name) if event.kind == "position" else event.name
+    parent = make_idnumber(vpd, event.parent) if event.parent and event.kind == "organisation" else ""
+    return HierarchyItem(event.kind, make_idnumber(vpd, event.key), name, parent)
 
 
-def title(position_name: str) -> str:
+def position_title(position_name: str) -> str:
     """Return the title in a position's name as ESR writes it."""
     parts = position_name.split("|")
-    return parts[1].strip() or position_name if len(parts) >= _PARTS_OF_A_POSITION else position_name
+    return parts[1].strip() or position_name if len(parts) >= _POSITION_NAME_PARTS else position_name
 
 
-def _job(vpd: str, person: Person, job: Job) -> JobAssignment:
-    managed = job.manager_person_id and job.manager_person_id != person.person_id
+def _job_assignment(vpd: str, person: Person, job: Job) -> JobAssignment:
+    has_manager = job.manager_person_id and job.manager_person_id != person.person_id
     return JobAssignment(
-        idnumber=idnumber(vpd, job.assignment_id),
-        account=idnumber(vpd, person.person_id),
-        full_name=title(job.position_name) or job.assignment_number or job.assignment_id,
+        idnumber=make_idnumber(vpd, job.assignment_id),
+        account=make_idnumber(vpd, person.person_id),
+        full_name=position_title(job.position_name) or job.assignment_number or job.assignment_id,
         start=job.start,
         end=job.end,
-        organisation=idnumber(vpd, job.organisation_id) if job.organisation_id else "",
-        position=idnumber(vpd, job.position_id) if job.position_id else "",
-        manager=idnumber(vpd, job.manager_person_id) if managed else "",
-        manager_job=idnumber(vpd, job.manager_assignment_id) if managed and job.manager_assignment_id else "",
+        organisation=make_idnumber(vpd, job.organisation_id) if job.organisation_id else "",
+        position=make_idnumber(vpd, job.position_id) if job.position_id else "",
+        manager=make_idnumber(vpd, job.manager_person_id) if has_manager else "",
+        manager_job=make_idnumber(vpd, job.manager_assignment_id) if has_manager and job.manager_assignment_id else "",
     )
 
 
-def _field(vpd: str, person: Person, mapping: FieldMapping) -> ProfileField | None:
+def _profile_field(vpd: str, person: Person, mapping: FieldMapping) -> ProfileField | None:
     """Return a profile field, or None where the menu has no such option."""
-    value = _value(vpd, person, mapping)
+    value = _field_value(vpd, person, mapping)
     value = mapping.values.get(value, value)
     if mapping.kind == "menu" and value not in mapping.options:
         return None
     return ProfileField(mapping.to, value, mapping.kind)
 
 
-def _value(vpd: str, person: Person, mapping: FieldMapping) -> str:
+def _field_value(vpd: str, person: Person, mapping: FieldMapping) -> str:
     if mapping.source == "account_type":
         return "TEMP" if person.state == "applicant" else "PERM"
     if mapping.source == "manager":
-        return idnumber(vpd, person.manager_person_id) if person.manager_person_id else ""
+        return make_idnumber(vpd, person.manager_person_id) if person.manager_person_id else ""
     return str(getattr(person, mapping.source))
 
 

@@ -3,26 +3,26 @@
 from fastapi import APIRouter, HTTPException
 
 from services.people import store, views
-from services.people.desk import Desk
+from services.people.desk import PeopleCommands
 from services.people.schema import SCHEMA
 from shared.contracts import people as contract
 from shared.contracts.base import Counts, Reason, RevealQuery
-from shared.db.engine import Reader
+from shared.db.engine import TrustReader
 from shared.db.facts import FactStore
 from shared.json_types import Json
 from shared.service.routing import Vpd, handle
 
 
-def make_router(reader: Reader, desk: Desk) -> APIRouter:
+def make_router(reader: TrustReader, commands: PeopleCommands) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["people"])
     _add_people(router, reader)
-    _add_duplicates(router, reader, desk)
-    _add_restriction(router, desk)
+    _add_duplicates(router, reader, commands)
+    _add_restriction(router, commands)
     return router
 
 
-def _add_people(router: APIRouter, reader: Reader) -> None:
+def _add_people(router: APIRouter, reader: TrustReader) -> None:
     facts = FactStore(SCHEMA)
 
     @handle(router, contract.COUNT_PEOPLE)
@@ -35,25 +35,25 @@ def _add_people(router: APIRouter, reader: Reader) -> None:
     async def list_due_people(vpd: Vpd, query: contract.LimitQuery) -> list[Json]:
         """List the next people whose state may change without a file, and the day."""
         async with reader.trust(vpd) as connection:
-            return await store.calendar(connection, vpd, query.limit)
+            return await store.list_upcoming_changes(connection, vpd, query.limit)
 
     @handle(router, contract.SEARCH_PEOPLE)
     async def search_people(vpd: Vpd, query: contract.PersonSearch) -> list[Json]:
         """Find people by person ID or employee number."""
         async with reader.trust(vpd) as connection:
-            return await views.search(connection, vpd, query.q)
+            return await views.search_people(connection, vpd, query.q)
 
     @handle(router, contract.GET_PERSON)
     async def get_person(vpd: Vpd, person_id: str, query: RevealQuery) -> Json:
         """Show a person as derived for today, with the source records. Personal values need ``reveal``."""
         async with reader.trust(vpd) as connection:
-            person = await views.person(connection, facts, vpd, person_id, reveal=query.reveal)
+            person = await views.get_person(connection, facts, vpd, person_id, reveal=query.reveal)
         if person is None:
             raise HTTPException(404, "no such person in this trust")
         return person
 
 
-def _add_duplicates(router: APIRouter, reader: Reader, desk: Desk) -> None:
+def _add_duplicates(router: APIRouter, reader: TrustReader, commands: PeopleCommands) -> None:
     facts = FactStore(SCHEMA)
 
     @handle(router, contract.LIST_DUPLICATES)
@@ -63,7 +63,7 @@ def _add_duplicates(router: APIRouter, reader: Reader, desk: Desk) -> None:
         For the next page, set ``after`` to ``<person ID>~<other person ID>`` of the last pair.
         """
         async with reader.trust(vpd) as connection:
-            return await views.duplicates(
+            return await views.list_duplicates(
                 connection, facts, vpd, query.state, query.limit, reveal=query.reveal, after=query.after
             )
 
@@ -71,7 +71,7 @@ def _add_duplicates(router: APIRouter, reader: Reader, desk: Desk) -> None:
     async def get_duplicate(vpd: Vpd, one: str, other: str, query: RevealQuery) -> Json:
         """Show a pair of records, named in either order. Personal values need ``reveal``."""
         async with reader.trust(vpd) as connection:
-            pair = await views.duplicate(connection, facts, vpd, one, other, reveal=query.reveal)
+            pair = await views.get_duplicate(connection, facts, vpd, one, other, reveal=query.reveal)
         if pair is None:
             raise HTTPException(404, "nothing was suspected or decided of these two")
         return pair
@@ -79,16 +79,16 @@ def _add_duplicates(router: APIRouter, reader: Reader, desk: Desk) -> None:
     @handle(router, contract.DECIDE_DUPLICATE)
     async def decide_duplicate(vpd: Vpd, one: str, other: str, body: contract.PairDecision) -> Json:
         """Decide whether two records are the same person, or undo that decision."""
-        return await desk.decide(vpd, one, other, body.decision, body.who, body.why)
+        return await commands.decide_duplicate(vpd, one, other, body.decision, body.who, body.why)
 
 
-def _add_restriction(router: APIRouter, desk: Desk) -> None:
+def _add_restriction(router: APIRouter, commands: PeopleCommands) -> None:
     @handle(router, contract.GET_RESTRICTION)
     async def get_restriction(vpd: Vpd, query: contract.LimitQuery) -> Json:
         """Show which people are in scope, and what applying a changed restriction would do."""
-        return await desk.restriction(vpd, query.limit)
+        return await commands.show_restriction(vpd, query.limit)
 
     @handle(router, contract.APPLY_RESTRICTION)
     async def apply_restriction(vpd: Vpd, body: Reason) -> Json:
         """Apply the changed restriction in ``bridge.yaml``. Every person is then derived again."""
-        return await desk.restrict(vpd, body.who, body.why)
+        return await commands.apply_restriction(vpd, body.who, body.why)

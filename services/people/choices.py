@@ -12,48 +12,48 @@ from shared.config.people import PeopleSettings
 from shared.service.credentials import describe_credential
 
 
-async def applied(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, PeopleSettings]:
+async def lock_shared(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, PeopleSettings]:
     """Return each trust's applied restriction, if any, locked against changes until the transaction ends.
 
     Everyone derived under the old restriction is therefore queued when a new one is applied.
     """
-    rows = await connection.execute(_HOLD, {"vpds": sorted(set(vpds))})
-    return {row.vpd: settings_of(row.content) for row in rows}
+    rows = await connection.execute(_LOCK_SHARED, {"vpds": sorted(set(vpds))})
+    return {row.vpd: parse_settings(row.content) for row in rows}
 
 
 async def apply_first(
-    connection: AsyncConnection, vpd: str, settings: PeopleSettings, who: str, why: str, at: datetime, *, ni: bool
+    connection: AsyncConnection, vpd: str, settings: PeopleSettings, who: str, why: str, at: datetime, *, publish_ni_numbers: bool
 ) -> None:
     """Store a trust's first restriction and NI number setting, unless it already has one."""
-    said = {"vpd": vpd, "content": content_of(settings), "who": who, "why": why, "at": at, "ni": ni}
-    await connection.execute(_FIRST, said)
+    params = {"vpd": vpd, "content": serialise_settings(settings), "who": who, "why": why, "at": at, "ni": publish_ni_numbers}
+    await connection.execute(_INSERT_FIRST, params)
 
 
-async def tell_ni_numbers(connection: AsyncConnection, vpd: str, *, told: bool) -> bool:
+async def set_publishes_ni_numbers(connection: AsyncConnection, vpd: str, *, enabled: bool) -> bool:
     """Store whether a trust's events include NI numbers. Return whether that changed."""
-    return bool((await connection.execute(_TELL_NI_NUMBERS, {"vpd": vpd, "ni": told})).rowcount)
+    return bool((await connection.execute(_SET_NI_NUMBERS, {"vpd": vpd, "ni": enabled})).rowcount)
 
 
-async def current(connection: AsyncConnection, vpd: str) -> Row[Any] | None:
+async def get_applied(connection: AsyncConnection, vpd: str) -> Row[Any] | None:
     """Return the applied restriction, with when, by whom and why it was applied."""
     return (await connection.execute(select(RESTRICTIONS).where(RESTRICTIONS.c.vpd == vpd))).first()
 
 
-async def lock(connection: AsyncConnection, vpd: str) -> PeopleSettings:
+async def lock_exclusive(connection: AsyncConnection, vpd: str) -> PeopleSettings:
     """Lock a trust's existing restriction, waiting for derivations in progress, and return it."""
     query = select(RESTRICTIONS.c.content).where(RESTRICTIONS.c.vpd == vpd).with_for_update()
-    return settings_of(await connection.scalar(query))
+    return parse_settings(await connection.scalar(query))
 
 
-async def replace(
+async def replace_applied(
     connection: AsyncConnection, vpd: str, settings: PeopleSettings, who: str, why: str, at: datetime
 ) -> None:
     """Replace the applied restriction. The caller must have locked it."""
-    said = {"vpd": vpd, "content": content_of(settings), "who": who, "why": why, "at": at}
-    await connection.execute(_REPLACE, said)
+    params = {"vpd": vpd, "content": serialise_settings(settings), "who": who, "why": why, "at": at}
+    await connection.execute(_REPLACE, params)
 
 
-async def note(
+async def record_action(
     connection: AsyncConnection,
     vpd: str,
     action: str,
@@ -68,7 +68,7 @@ async def note(
     await connection.execute(insert(ACTIONS).values(row))
 
 
-async def history(connection: AsyncConnection, vpd: str, actions: Iterable[str]) -> list[dict[str, Any]]:
+async def list_history(connection: AsyncConnection, vpd: str, actions: Iterable[str]) -> list[dict[str, Any]]:
     """Return a trust's audit history, oldest first."""
     query = select(ACTIONS).where(ACTIONS.c.vpd == vpd, ACTIONS.c.action.in_(list(actions))).order_by(ACTIONS.c.id)
     return [
@@ -78,26 +78,26 @@ async def history(connection: AsyncConnection, vpd: str, actions: Iterable[str])
     ]
 
 
-def settings_of(content: Any) -> PeopleSettings:  # noqa: ANN401 - JSON
+def parse_settings(content: Any) -> PeopleSettings:  # noqa: ANN401 - JSON
     """Parse a stored restriction, ignoring fields added by a newer release."""
     return PeopleSettings.model_validate(content, extra="ignore")
 
 
-def content_of(settings: PeopleSettings) -> str:
+def serialise_settings(settings: PeopleSettings) -> str:
     """Return a restriction as JSON, omitting defaults."""
     return settings.model_dump_json(exclude_defaults=True)
 
 
-_HOLD: Final = text(
+_LOCK_SHARED: Final = text(
     "SELECT vpd, content FROM people.restrictions WHERE vpd = ANY(CAST(:vpds AS text[])) ORDER BY vpd FOR SHARE"
 )
 
-_FIRST: Final = text(
+_INSERT_FIRST: Final = text(
     "INSERT INTO people.restrictions (vpd, content, at, who, why, ni_numbers) "
     "VALUES (:vpd, CAST(:content AS jsonb), :at, :who, :why, :ni) ON CONFLICT (vpd) DO NOTHING"
 )
 
-_TELL_NI_NUMBERS: Final = text("UPDATE people.restrictions SET ni_numbers = :ni WHERE vpd = :vpd AND ni_numbers <> :ni")
+_SET_NI_NUMBERS: Final = text("UPDATE people.restrictions SET ni_numbers = :ni WHERE vpd = :vpd AND ni_numbers <> :ni")
 
 _REPLACE: Final = text(
     "UPDATE people.restrictions SET content = CAST(:content AS jsonb), at = :at, who = :who, why = :why "

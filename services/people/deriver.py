@@ -11,53 +11,53 @@ from typing import Final
 import msgspec
 
 from services.people import choices, places, store
-from services.people.derivation.hierarchy import Item, Place
+from services.people.derivation.hierarchy import OrgUnitDetails, OrgUnit
 from services.people.derivation.restriction import Restriction
-from services.people.derivation.result import Derived, Rules, places_of, with_cause
-from services.people.derivation.transitions import difference, revised
-from services.people.domain import derive
+from services.people.derivation.result import DerivedPerson, DerivationRules, referenced_org_units, with_cause
+from services.people.derivation.transitions import event_for_change, with_revision
+from services.people.domain import derive_person
 from services.people.duplicates import pairs
-from services.people.duplicates.rules import Identity, identity_of, stands_for
-from services.people.duplicates.suspicion import suspect
-from services.people.places import HeldItem, PlaceKey
-from services.people.store import Held, PersonKey, Row
+from services.people.duplicates.rules import Identity, build_identity, choose_primary
+from services.people.duplicates.suspicion import detect_duplicates
+from services.people.places import StoredItem, OrgUnitKey
+from services.people.store import StoredPerson, PersonKey, PersonRow
 from shared import events
 from shared.config import BridgeConfig
 from shared.config.people import PeopleSettings
 from shared.db.facts import FactStore
-from shared.db.unit import Unit, Work
+from shared.db.unit import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause, Person
 from shared.facts import Fact, Version
 
 NO_CAUSE: Final = Cause("", "", 0)
 
-FIRST: Final = ("bridge.yaml", "the first one")
+INITIAL_RESTRICTION_AUDIT: Final = ("bridge.yaml", "the first one")
 """The actor and reason recorded for a trust's first restriction."""
 
 Facts = Mapping[PersonKey, list[Fact]]
 
-_GONE: Final = Place(Item(), Version("", 0, 0))
+_DELETED_UNIT: Final = OrgUnit(OrgUnitDetails(), Version("", 0, 0))
 """An org unit with no remaining facts."""
 
 
-class Deriver:
+class PersonDeriver:
     """Derives people and org units within a unit of work."""
 
-    def __init__(self, work: Work, config: BridgeConfig, facts: FactStore) -> None:
+    def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig, facts: FactStore) -> None:
         self._work = work
         self._config = config
         self._facts = facts
 
-    def settings(self, vpd: str) -> PeopleSettings:
+    def configured_settings(self, vpd: str) -> PeopleSettings:
         """Return a trust's people settings from ``bridge.yaml``. An unconfigured trust includes everyone."""
         trust = self._config.last_said_of(vpd)
         return trust.people if trust else PeopleSettings()
 
-    def rules(self, vpd: str, settings: PeopleSettings) -> Rules:
+    def build_rules(self, vpd: str, settings: PeopleSettings) -> DerivationRules:
         """Return the rules of a trust under a restriction."""
-        return Rules(Restriction(settings), self._tells_ni_numbers(vpd))
+        return DerivationRules(Restriction(settings), self._needs_ni_numbers(vpd))
 
-    async def follow(self, vpds: Iterable[str]) -> int:
+    async def sync_ni_number_setting(self, vpds: Iterable[str]) -> int:
         """Queue everyone in the trusts whose need for NI numbers has changed. Return the number queued.
 
         Full files would not do this, because repeated records are not derived again.
@@ -65,136 +65,136 @@ class Deriver:
         people = 0
         for vpd in sorted(vpds):  # one at a time, because each blocks derivation for its trust
             async with self._work.engine.begin() as connection:
-                if await choices.tell_ni_numbers(connection, vpd, told=self._tells_ni_numbers(vpd)):
+                if await choices.set_publishes_ni_numbers(connection, vpd, enabled=self._needs_ni_numbers(vpd)):
                     people += await store.enqueue_trust(connection, vpd)
         return people
 
-    async def hold(self, unit: Unit, vpds: Iterable[str]) -> dict[str, Rules]:
+    async def lock_rules(self, uow: UnitOfWork, vpds: Iterable[str]) -> dict[str, DerivationRules]:
         """Return these trusts' rules, locked until the unit of work ends. Applies a first restriction if needed."""
-        wanted = sorted(set(vpds))
-        held = await choices.applied(unit.connection, wanted)
-        missing = [vpd for vpd in wanted if vpd not in held]
+        trusts = sorted(set(vpds))
+        stored = await choices.lock_shared(uow.connection, trusts)
+        missing = [vpd for vpd in trusts if vpd not in stored]
         for vpd in missing:
-            said = self.settings(vpd)
-            await self.apply_first(unit, vpd, said)
+            configured = self.configured_settings(vpd)
+            await self.apply_first(uow, vpd, configured)
         if missing:
-            held |= await choices.applied(unit.connection, missing)
-        return {vpd: self.rules(vpd, said) for vpd, said in held.items()}
+            stored |= await choices.lock_shared(uow.connection, missing)
+        return {vpd: self.build_rules(vpd, configured) for vpd, configured in stored.items()}
 
-    async def apply_first(self, unit: Unit, vpd: str, said: PeopleSettings) -> None:
+    async def apply_first(self, uow: UnitOfWork, vpd: str, configured: PeopleSettings) -> None:
         """Apply a trust's first restriction, unless it already has one."""
-        at, ni = self._work.clock.now(), self._tells_ni_numbers(vpd)
-        await choices.apply_first(unit.connection, vpd, said, *FIRST, at, ni=ni)
+        at, ni = self._work.clock.now(), self._needs_ni_numbers(vpd)
+        await choices.apply_first(uow.connection, vpd, configured, *INITIAL_RESTRICTION_AUDIT, at, publish_ni_numbers=ni)
 
-    async def people(self, unit: Unit, rules: Mapping[str, Rules], causes: Mapping[PersonKey, Cause]) -> None:
+    async def update_people(self, uow: UnitOfWork, rules: Mapping[str, DerivationRules], causes: Mapping[PersonKey, Cause]) -> None:
         """Re-derive these people and publish the changes. ``rules`` must cover all their trusts."""
         if not causes:
             return
-        groups, held = await self._lock(unit, causes)
-        facts = await self._facts.live(unit.connection, held)
+        groups, stored = await self._lock(uow, causes)
+        facts = await self._facts.load_live(uow.connection, stored)
         day = self._work.clock.today()
-        derived = await self.derive(unit, rules, {key: facts.get(key, []) for key in held}, day)
-        derived = {key: with_cause(one, causes.get(key, NO_CAUSE)) for key, one in derived.items()}
-        _stand_in(derived, groups)
-        identities = {key: identity_of(facts.get(key, ()), day) for key in held}
-        rows = [_announce(unit, key, held[key].person, derived[key], identities[key]) for key in held]
-        await store.save(unit.connection, [row for row in rows if row.said != held[row.key]])
-        changed = {key: one for key, one in identities.items() if one.digest != held[key].identity}
-        await suspect(unit, self._facts, changed, {key: one.cause for key, one in derived.items()}, day)
+        derived = await self.derive_people(uow, rules, {key: facts.get(key, []) for key in stored}, day)
+        derived = {key: with_cause(result, causes.get(key, NO_CAUSE)) for key, result in derived.items()}
+        _mark_duplicates(derived, groups)
+        identities = {key: build_identity(facts.get(key, ()), day) for key in stored}
+        rows = [_publish_person(uow, key, stored[key].person, derived[key], identities[key]) for key in stored]
+        await store.save_people(uow.connection, [row for row in rows if row.said != stored[row.key]])
+        changed = {key: identity for key, identity in identities.items() if identity.digest != stored[key].identity}
+        await detect_duplicates(uow, self._facts, changed, {key: result.cause for key, result in derived.items()}, day)
 
-    async def derive(self, unit: Unit, rules: Mapping[str, Rules], facts: Facts, day: date) -> dict[PersonKey, Derived]:
+    async def derive_people(self, uow: UnitOfWork, rules: Mapping[str, DerivationRules], facts: Facts, day: date) -> dict[PersonKey, DerivedPerson]:
         """Derive people from their facts and org units, without storing or publishing anything."""
-        wanted = {(vpd, *at) for (vpd, _), said in facts.items() for at in places_of(said)}
-        by_trust: dict[str, dict[tuple[str, str], Place]] = {}
-        for (vpd, kind, key), place in (await places.derive_places(unit.connection, wanted, day)).items():
-            by_trust.setdefault(vpd, {})[kind, key] = place
+        unit_keys = {(vpd, *unit_key) for (vpd, _), person_facts in facts.items() for unit_key in referenced_org_units(person_facts)}
+        by_trust: dict[str, dict[tuple[str, str], OrgUnit]] = {}
+        for (vpd, kind, key), org_unit in (await places.derive_org_units(uow.connection, unit_keys, day)).items():
+            by_trust.setdefault(vpd, {})[kind, key] = org_unit
         return {
-            (vpd, person_id): derive(person_id, said, day, by_trust.get(vpd, {}), rules[vpd])
-            for (vpd, person_id), said in facts.items()
+            (vpd, person_id): derive_person(person_id, person_facts, day, by_trust.get(vpd, {}), rules[vpd])
+            for (vpd, person_id), person_facts in facts.items()
         }
 
-    async def items(self, unit: Unit, causes: Mapping[PlaceKey, Cause]) -> None:
+    async def update_org_units(self, uow: UnitOfWork, causes: Mapping[OrgUnitKey, Cause]) -> None:
         """Re-derive these org units, publish the changes and queue the people in them."""
         if not causes:
             return
-        held = await places.lock_items(unit.connection, causes)
-        now = await places.derive_places(unit.connection, held, self._work.clock.today())
-        rows: list[tuple[PlaceKey, HeldItem, date | None]] = []
-        changed: dict[PlaceKey, Cause] = {}
-        for key, before in held.items():
-            place = now.get(key, _GONE)
-            cause = _cause(place, causes[key])
-            rows.append((key, _announce_item(unit, key, before, place.item, cause), place.due))
-            if place.item != before.item:
+        stored = await places.lock_items(uow.connection, causes)
+        current = await places.derive_org_units(uow.connection, stored, self._work.clock.today())
+        rows: list[tuple[OrgUnitKey, StoredItem, date | None]] = []
+        changed: dict[OrgUnitKey, Cause] = {}
+        for key, before in stored.items():
+            org_unit = current.get(key, _DELETED_UNIT)
+            cause = _latest_cause(org_unit, causes[key])
+            rows.append((key, _publish_org_unit(uow, key, before, org_unit.item, cause), org_unit.due))
+            if org_unit.item != before.item:
                 changed[key] = cause
-        await places.save_items(unit.connection, rows)
-        await places.enqueue_standing(unit.connection, changed)
+        await places.save_items(uow.connection, rows)
+        await places.enqueue_members(uow.connection, changed)
 
-    def _tells_ni_numbers(self, vpd: str) -> bool:
+    def _needs_ni_numbers(self, vpd: str) -> bool:
         """Whether the LMS needs NI numbers: to link accounts, or because the trust sends them to a profile field."""
         trust = self._config.last_said_of(vpd)
         if trust is None:
             return False
-        return trust.accounts.link.by == "ni_number" or any(one.source == "ni_number" for one in trust.accounts.fields)
+        return trust.accounts.link.by == "ni_number" or any(mapping.source == "ni_number" for mapping in trust.accounts.fields)
 
     async def _lock(
-        self, unit: Unit, causes: Iterable[PersonKey]
-    ) -> tuple[dict[PersonKey, tuple[str, ...]], dict[PersonKey, Held]]:
+        self, uow: UnitOfWork, causes: Iterable[PersonKey]
+    ) -> tuple[dict[PersonKey, tuple[str, ...]], dict[PersonKey, StoredPerson]]:
         """Lock people together with all their confirmed duplicate records."""
         keys = set(causes)
         while True:
-            held = await store.lock(unit.connection, keys)
-            groups = await pairs.same_groups(unit.connection, keys)
-            members = {(vpd, one) for (vpd, _), group in groups.items() for one in group}
+            stored = await store.lock_people(uow.connection, keys)
+            groups = await pairs.load_duplicate_groups(uow.connection, keys)
+            members = {(vpd, member) for (vpd, _), group in groups.items() for member in group}
             if members <= keys:
-                return groups, held
+                return groups, stored
             keys |= members  # rare; if two replicas now deadlock, the database aborts one of them
 
 
-def _stand_in(derived: dict[PersonKey, Derived], groups: Mapping[PersonKey, tuple[str, ...]]) -> None:
+def _mark_duplicates(derived: dict[PersonKey, DerivedPerson], groups: Mapping[PersonKey, tuple[str, ...]]) -> None:
     """Set ``same_as`` on each duplicate record to its group's primary record."""
     for (vpd, person_id), members in groups.items():
-        group = [derived[vpd, one] for one in members]
-        chosen = stands_for([one.person for one in group])
-        newest = max((one.cause for one in group), key=lambda cause: cause.file_no)
-        mine = with_cause(derived[vpd, person_id], newest)
-        same_as = "" if chosen == person_id else chosen
-        person = msgspec.structs.replace(mine.person, same_as=same_as)
-        derived[vpd, person_id] = msgspec.structs.replace(mine, person=person)
+        group = [derived[vpd, member] for member in members]
+        primary_id = choose_primary([result.person for result in group])
+        newest = max((result.cause for result in group), key=lambda cause: cause.file_no)
+        own = with_cause(derived[vpd, person_id], newest)
+        same_as = "" if primary_id == person_id else primary_id
+        person = msgspec.structs.replace(own.person, same_as=same_as)
+        derived[vpd, person_id] = msgspec.structs.replace(own, person=person)
 
 
-def _announce(unit: Unit, key: PersonKey, before: Person, derived: Derived, identity: Identity) -> Row:
+def _publish_person(uow: UnitOfWork, key: PersonKey, before: Person, derived: DerivedPerson, identity: Identity) -> PersonRow:
     """Emit the event for any change, and return the row to store."""
-    event = difference(before, derived.person)
+    event = event_for_change(before, derived.person)
     changed = event is not None or before.state != derived.person.state
-    person = revised(derived.person, before.revision + 1 if changed else before.revision)
+    person = with_revision(derived.person, before.revision + 1 if changed else before.revision)
     if event is not None:
-        unit.emit(event(vpd=key[0], cause=derived.cause, person=person), key[1], person.revision)
-    return Row(key, person, derived.cause.file_no, derived.due, identity.digest)
+        uow.emit(event(vpd=key[0], cause=derived.cause, person=person), key[1], person.revision)
+    return PersonRow(key, person, derived.cause.file_no, derived.due, identity.digest)
 
 
-def _cause(place: Place, said: Cause) -> Cause:
-    newest = place.version
-    return said if said.file_no >= newest.file_no else Cause("feed", newest.file, newest.file_no)
+def _latest_cause(org_unit: OrgUnit, cause: Cause) -> Cause:
+    newest = org_unit.version
+    return cause if cause.file_no >= newest.file_no else Cause("feed", newest.file, newest.file_no)
 
 
-def _announce_item(unit: Unit, key: PlaceKey, before: HeldItem, item: Item, cause: Cause) -> HeldItem:
+def _publish_org_unit(uow: UnitOfWork, key: OrgUnitKey, before: StoredItem, item: OrgUnitDetails, cause: Cause) -> StoredItem:
     """Emit the event for any change, and return the item to store.
 
     A deleted unit is published under its last name. One that has never been active is not published.
     """
-    told = item if item.name else msgspec.structs.replace(before.item, active=False)
-    if told.shown == before.item.shown or not (told.active or before.revision):
-        return HeldItem(item, before.revision)
-    said = events.HierarchyChanged(
+    published = item if item.name else msgspec.structs.replace(before.item, active=False)
+    if published.published_fields == before.item.published_fields or not (published.active or before.revision):
+        return StoredItem(item, before.revision)
+    event = events.HierarchyChanged(
         vpd=key[0],
         cause=cause,
         kind="organisation" if key[1] == "organisation" else "position",
         key=key[2],
         revision=before.revision + 1,
-        name=told.name,
-        parent=told.parent,
-        active=told.active,
+        name=published.name,
+        parent=published.parent,
+        active=published.active,
     )
-    unit.emit(said, key[1], key[2], said.revision)
-    return HeldItem(item, said.revision)
+    uow.emit(event, key[1], key[2], event.revision)
+    return StoredItem(item, event.revision)

@@ -3,18 +3,18 @@
 from services.people import attention, handlers
 from services.people.api import make_router
 from services.people.handlers import PeopleHandlers
-from services.people.person_file import HELD
+from services.people.person_file import PERSONAL_DATA
 from services.people.schema import METADATA
-from services.people.telling import TELLERS
+from services.people.telling import PUBLISHERS
 from shared.bundles import known
 from shared.messaging.consumer import Consumer
 from shared.nights import runner
-from shared.nights.duties import new_day
-from shared.nights.runner import Nights
-from shared.person_file import with_file
+from shared.nights.duties import create_new_day_task
+from shared.nights.runner import Scheduler
+from shared.person_file import add_export_route
 from shared.retelling import retelling
-from shared.retelling.retelling import Retelling
-from shared.service.component import Component, Context, Job
+from shared.retelling.retelling import StateRepublisher
+from shared.service.component import Component, Context, BackgroundTask
 from shared.service.runtime import serve
 
 NAME = "people"
@@ -23,25 +23,25 @@ NAME = "people"
 def build(context: Context) -> Component:
     """Build the service."""
     people = PeopleHandlers(context.work, context.config)
-    bundles = known.Known(NAME, context.work)
-    nights = Nights(context.work, context.config.trusts, [new_day(people.tick, context.work.forget)], METADATA)
-    telling = Retelling(context.work, context.broker, context.config.trusts, TELLERS, METADATA)
+    bundles = known.UnchangedRecordFilter(NAME, context.work)
+    scheduler = Scheduler(context.work, context.config.trusts, [create_new_day_task(people.tick, context.work.prune_counters)], METADATA)
+    republisher = StateRepublisher(context.work, context.broker, context.config.trusts, PUBLISHERS, METADATA)
     return Component(
         name=NAME,
         work=context.work,
         consumers=(
-            Consumer(context.broker, handlers.QUEUE, people.on_records, context.work.give_up, lanes=context.lanes),
-            Consumer(context.broker, handlers.BUNDLES_QUEUE, bundles.on_bundles, bundles.give_up, batch=known.BATCH),
+            Consumer(context.broker, handlers.QUEUE, people.on_records, context.work.dead_letter, lanes=context.lanes),
+            Consumer(context.broker, handlers.BUNDLES_QUEUE, bundles.on_bundles, bundles.handle_failure, batch=known.BUNDLES_PER_BATCH),
         ),
         jobs=(
-            Job("tick", people.tick),
-            Job(runner.JOB, nights.run, lambda: nights.waiting),
-            Job(retelling.JOB, telling.run),
+            BackgroundTask("tick", people.tick),
+            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting),
+            BackgroundTask(retelling.JOB, republisher.run),
         ),
-        nights=nights,
-        retelling=telling,
-        attention=attention.matters,
-        build_router=lambda: with_file(make_router(context.reader, people.desk), NAME, context.reader, HELD),
+        nights=scheduler,
+        retelling=republisher,
+        attention=attention.find_issues,
+        build_router=lambda: add_export_route(make_router(context.reader, people.commands), NAME, context.reader, PERSONAL_DATA),
     )
 
 

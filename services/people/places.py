@@ -8,70 +8,70 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.people.derivation.hierarchy import Item, Place, derive_place
+from services.people.derivation.hierarchy import OrgUnitDetails, OrgUnit, derive_org_unit
 from services.people.schema import HIERARCHY
 from shared.db.bulk import build_bulk_insert
 from shared.events import Cause
 from shared.facts import Fact, Version
 
-PlaceKey = tuple[str, str, str]
+OrgUnitKey = tuple[str, str, str]
 """(trust, kind, key)."""
 
 
-class HeldItem(msgspec.Struct, frozen=True, gc=False):
+class StoredItem(msgspec.Struct, frozen=True, gc=False):
     """A stored item and the number of times its published fields have changed."""
 
-    item: Item
+    item: OrgUnitDetails
     revision: int
 
 
-async def derive_places(connection: AsyncConnection, keys: Iterable[PlaceKey], day: date) -> dict[PlaceKey, Place]:
+async def derive_org_units(connection: AsyncConnection, keys: Iterable[OrgUnitKey], day: date) -> dict[OrgUnitKey, OrgUnit]:
     """Derive org units from their live facts as of ``day``, omitting those with no facts."""
     ordered = sorted(set(keys))
     if not ordered:
         return {}
-    found: dict[PlaceKey, list[Fact]] = {}
+    facts_by_key: dict[OrgUnitKey, list[Fact]] = {}
     rows = await connection.execute(_FACTS, _columns(ordered))
     for vpd, entity, key, begin, file, file_no, line, data in rows.all():
         fact = Fact(vpd, entity, key, begin, "", Version(file, file_no, line), data)
-        found.setdefault((vpd, entity, key), []).append(fact)
-    return {key: derive_place(key[1], facts, day) for key, facts in found.items()}
+        facts_by_key.setdefault((vpd, entity, key), []).append(fact)
+    return {key: derive_org_unit(key[1], facts, day) for key, facts in facts_by_key.items()}
 
 
-async def lock_items(connection: AsyncConnection, keys: Iterable[PlaceKey]) -> dict[PlaceKey, HeldItem]:
+async def lock_items(connection: AsyncConnection, keys: Iterable[OrgUnitKey]) -> dict[OrgUnitKey, StoredItem]:
     """Lock items in key order, creating rows for new ones, and return each as stored."""
     columns = _columns(sorted(set(keys)))
     await connection.execute(_CREATE, columns)
     rows = await connection.execute(_LOCK, columns)
-    return {(row.vpd, row.kind, row.key): HeldItem(msgspec.convert(row.item, Item), row.revision) for row in rows}
+    return {(row.vpd, row.kind, row.key): StoredItem(msgspec.convert(row.item, OrgUnitDetails), row.revision) for row in rows}
 
 
-async def save_items(connection: AsyncConnection, rows: Sequence[tuple[PlaceKey, HeldItem, date | None]]) -> None:
+async def save_items(connection: AsyncConnection, rows: Sequence[tuple[OrgUnitKey, StoredItem, date | None]]) -> None:
     """Store items; the caller holds the locks."""
-    said = _columns([key for key, _, _ in rows])
-    said["revision"] = [held.revision for _, held, _ in rows]
-    said["item"] = [msgspec.json.encode(held.item).decode() for _, held, _ in rows]
-    said["due"] = [due for _, _, due in rows]
-    await connection.execute(_SAVE, said)
+    params = _columns([key for key, _, _ in rows])
+    params["revision"] = [stored.revision for _, stored, _ in rows]
+    params["item"] = [msgspec.json.encode(stored.item).decode() for _, stored, _ in rows]
+    params["due"] = [due for _, _, due in rows]
+    await connection.execute(_SAVE, params)
 
 
-async def due_items(connection: AsyncConnection, day: date, limit: int, vpd: str = "") -> list[PlaceKey]:
+async def list_due_items(connection: AsyncConnection, day: date, limit: int, vpd: str = "") -> list[OrgUnitKey]:
     """Return items, of one trust or of all, that may have changed by ``day``."""
-    said = {"day": day, "limit": limit, "vpd": vpd}
-    return [(row.vpd, row.kind, row.key) for row in await connection.execute(_DUE, said)]
+    params = {"day": day, "limit": limit, "vpd": vpd}
+    return [(row.vpd, row.kind, row.key) for row in await connection.execute(_DUE, params)]
 
 
-async def enqueue_standing(connection: AsyncConnection, changed: Mapping[PlaceKey, Cause]) -> None:
+async def enqueue_members(connection: AsyncConnection, changed: Mapping[OrgUnitKey, Cause]) -> None:
     """Queue everyone whose facts refer to one of these org units."""
-    for kind, statement in _STANDING.items():
+    for kind, statement in _ENQUEUE_MEMBERS.items():
         keys = sorted(key for key in changed if key[1] == kind)
         if keys:
-            said = {"vpd": [key[0] for key in keys], "key": [key[2] for key in keys]}
-            said["file"] = [changed[key].file for key in keys]
-            await connection.execute(statement, said | {"file_no": [changed[key].file_no for key in keys]})
+            params = {"vpd": [key[0] for key in keys], "key": [key[2] for key in keys]}
+            params["file"] = [changed[key].file for key in keys]
+            await connection.execute(statement, params | {"file_no": [changed[key].file_no for key in keys]})
 
 
-def _columns(keys: Sequence[PlaceKey]) -> dict[str, list[Any]]:
+def _columns(keys: Sequence[OrgUnitKey]) -> dict[str, list[Any]]:
     return {"vpd": [key[0] for key in keys], "kind": [key[1] for key in keys], "key": [key[2] for key in keys]}
 
 
@@ -110,7 +110,7 @@ _DUE: Final = text(
     "ORDER BY due LIMIT :limit"
 )
 
-_STANDING: Final = {
+_ENQUEUE_MEMBERS: Final = {
     "position": text("""
 INSERT INTO people.again AS held (vpd, person_id, file, file_no)
 SELECT DISTINCT ON (f.vpd, f.owner) f.vpd, f.owner, t.file, t.file_no FROM people.facts f

@@ -24,18 +24,18 @@ _KEYS: Final = {
 }
 
 
-def deletion_of(record: Record) -> Deletion:
+def parse_deletion(record: Record) -> Deletion:
     """Return the deletion of every fact with the record's key. Raises RecordError."""
     return Deletion(record.message.vpd, record.entity, _key(record), record.version)
 
 
-def fact_of(record: Record) -> Fact:
+def parse_fact(record: Record) -> Fact:
     """Return the fact a record states. Raises RecordError naming the column that is missing or malformed."""
     key = _key(record)
     if record.entity in ("person", "non_staff") and "first_name" not in record.fields:
         # Stored as an empty text: the previous release cannot read a fact that lacks it.
         record = replace(record, fields=record.fields | {"first_name": ""})
-    owner, start = _READ.get(record.entity, _nobody)(record)
+    owner, start = _PARSERS.get(record.entity, _parse_unowned)(record)
     return Fact(record.message.vpd, record.entity, key, start, owner, record.version, dict(record.fields))
 
 
@@ -49,45 +49,45 @@ def _key(record: Record) -> str:
     return key
 
 
-def _person(record: Record) -> tuple[str, str]:
-    read = records.read(record, PersonSlice)
-    return _of_esr(read.person_id), read.effective_start.isoformat()
+def _parse_person(record: Record) -> tuple[str, str]:
+    parsed = records.read(record, PersonSlice)
+    return _require_esr_id(parsed.person_id), parsed.effective_start.isoformat()
 
 
-def _assignment(record: Record) -> tuple[str, str]:
-    read = records.read(record, AssignmentSlice)
-    return _of_esr(read.person_id), read.effective_start.isoformat()
+def _parse_assignment(record: Record) -> tuple[str, str]:
+    parsed = records.read(record, AssignmentSlice)
+    return _require_esr_id(parsed.person_id), parsed.effective_start.isoformat()
 
 
-def _position(record: Record) -> tuple[str, str]:
+def _parse_position(record: Record) -> tuple[str, str]:
     return "", records.read(record, PositionSlice).effective_from.isoformat()
 
 
-def _organisation(record: Record) -> tuple[str, str]:
+def _parse_organisation(record: Record) -> tuple[str, str]:
     records.read(record, Organisation)
     return "", ""
 
 
-def _non_staff(record: Record) -> tuple[str, str]:
+def _parse_non_staff(record: Record) -> tuple[str, str]:
     return f"{NON_STAFF_PREFIX}{records.read(record, NonStaff).reference}", ""
 
 
-def _nobody(record: Record) -> tuple[str, str]:
+def _parse_unowned(record: Record) -> tuple[str, str]:
     del record
     return "", ""
 
 
-_READ: Final[dict[str, Callable[[Record], tuple[str, str]]]] = {
-    "person": _person,
-    "assignment": _assignment,
-    "position": _position,
-    "organisation": _organisation,
-    "non_staff": _non_staff,
+_PARSERS: Final[dict[str, Callable[[Record], tuple[str, str]]]] = {
+    "person": _parse_person,
+    "assignment": _parse_assignment,
+    "position": _parse_position,
+    "organisation": _parse_organisation,
+    "non_staff": _parse_non_staff,
 }
 """By entity, a function that returns a record's owner and the start of its date slice."""
 
 
-def _of_esr(person_id: str) -> str:
+def _require_esr_id(person_id: str) -> str:
     """Reject an ESR person ID with the non-staff prefix, whose completions would never be sent to ESR."""
     if person_id.startswith(NON_STAFF_PREFIX):
         raise RecordError(RecordCode.R107, f"person_id begins with '{NON_STAFF_PREFIX}', which is kept for non-staff")

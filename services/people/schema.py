@@ -36,7 +36,7 @@ PEOPLE: Final = Table(
     Index("people_by_employee_number", "vpd", "employee_number", postgresql_where=text("employee_number <> ''")),
 )
 
-AGAIN: Final = Table(
+REDERIVE_QUEUE: Final = Table(
     "again",
     METADATA,
     Column("vpd", Text, primary_key=True),
@@ -100,7 +100,7 @@ ACTIONS: Final = Table(
 # These indexes find the people in an org unit and possible duplicates. They are on facts, which are committed before
 # deriving, so the later of two replicas sees the other's. Queries omit the entity: without statistics, it could lead
 # the planner to scan all of a trust's rows.
-PLACES: Final = {"position": "position_id", "organisation": "organisation_id"}
+ORG_UNIT_COLUMNS: Final = {"position": "position_id", "organisation": "organisation_id"}
 
 Index(
     "facts_by_position",

@@ -8,7 +8,7 @@ import msgspec
 from sqlalchemy import func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.people.schema import AGAIN, METADATA, PEOPLE, SCHEMA
+from services.people.schema import REDERIVE_QUEUE, METADATA, PEOPLE, SCHEMA
 from shared.db.bulk import build_bulk_insert
 from shared.events import Cause, Person
 from shared.facts import Version
@@ -20,10 +20,10 @@ PersonKey = tuple[str, str]
 
 _PERSON: Final = msgspec.json.Decoder(Person)
 
-_NOBODY: Final = Cause("", "", 0)
+_NO_CAUSE: Final = Cause("", "", 0)
 
 
-class Held(msgspec.Struct, frozen=True, gc=False):
+class StoredPerson(msgspec.Struct, frozen=True, gc=False):
     """A person as last derived and stored, with the identity digest used for duplicate detection."""
 
     person: Person
@@ -32,7 +32,7 @@ class Held(msgspec.Struct, frozen=True, gc=False):
     due: date | None
 
 
-class Row(msgspec.Struct, frozen=True, gc=False):
+class PersonRow(msgspec.Struct, frozen=True, gc=False):
     """A derived person as stored."""
 
     key: PersonKey
@@ -42,23 +42,23 @@ class Row(msgspec.Struct, frozen=True, gc=False):
     identity: str
 
     @property
-    def said(self) -> Held:
+    def said(self) -> StoredPerson:
         """This row as it will be loaded once stored."""
-        return Held(self.person, self.identity, self.file_no, self.due)
+        return StoredPerson(self.person, self.identity, self.file_no, self.due)
 
 
-async def lock(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, Held]:
+async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, StoredPerson]:
     """Lock people in key order, creating rows for new ones, and return each as last derived."""
-    columns = columns_of(keys)
+    columns = key_columns(keys)
     await connection.execute(_CREATE, columns)
     rows = await connection.execute(_LOCK, columns)
     return {
-        (vpd, person_id): Held(_PERSON.decode(said), identity, file_no, due)
-        for vpd, person_id, said, identity, file_no, due in rows.all()
+        (vpd, person_id): StoredPerson(_PERSON.decode(encoded), identity, file_no, due)
+        for vpd, person_id, encoded, identity, file_no, due in rows.all()
     }
 
 
-async def save(connection: AsyncConnection, rows: Sequence[Row]) -> None:
+async def save_people(connection: AsyncConnection, rows: Sequence[PersonRow]) -> None:
     """Store derivations; the caller holds the locks."""
     if not rows:
         return
@@ -78,7 +78,7 @@ async def save(connection: AsyncConnection, rows: Sequence[Row]) -> None:
     )
 
 
-async def due(connection: AsyncConnection, day: date, limit: int, vpd: str = "") -> list[PersonKey]:
+async def list_due(connection: AsyncConnection, day: date, limit: int, vpd: str = "") -> list[PersonKey]:
     """Return people, of one trust or of all, whose derivation may have changed by ``day``."""
     query = select(PEOPLE.c.vpd, PEOPLE.c.person_id).where(PEOPLE.c.due <= day).order_by(PEOPLE.c.due).limit(limit)
     if vpd:
@@ -86,7 +86,7 @@ async def due(connection: AsyncConnection, day: date, limit: int, vpd: str = "")
     return [(row.vpd, row.person_id) for row in await connection.execute(query)]
 
 
-async def queued(connection: AsyncConnection, limit: int, vpd: str = "") -> list[PersonKey]:
+async def list_queued(connection: AsyncConnection, limit: int, vpd: str = "") -> list[PersonKey]:
     """Return queued people, of one trust or of all."""
     return [(row.vpd, row.person_id) for row in await connection.execute(_QUEUED, {"limit": limit, "vpd": vpd})]
 
@@ -95,13 +95,13 @@ async def enqueue(connection: AsyncConnection, people: Mapping[PersonKey, Cause]
     """Queue people for re-derivation."""
     if people:
         causes = [people[key] for key in sorted(people)]
-        said = {"file": [cause.file for cause in causes], "file_no": [cause.file_no for cause in causes]}
-        await connection.execute(_ENQUEUE, columns_of(people) | said)
+        params = {"file": [cause.file for cause in causes], "file_no": [cause.file_no for cause in causes]}
+        await connection.execute(_ENQUEUE, key_columns(people) | params)
 
 
-async def enqueue_losers(connection: AsyncConnection, lost: Mapping[PersonKey, Version]) -> None:
+async def enqueue_former_owners(connection: AsyncConnection, lost: Mapping[PersonKey, Version]) -> None:
     """Queue the people whose fact has moved to someone else."""
-    await enqueue(connection, {key: Cause("feed", by.file, by.file_no) for key, by in lost.items()})
+    await enqueue(connection, {key: Cause("feed", version.file, version.file_no) for key, version in lost.items()})
 
 
 async def enqueue_trust(connection: AsyncConnection, vpd: str) -> int:
@@ -109,10 +109,10 @@ async def enqueue_trust(connection: AsyncConnection, vpd: str) -> int:
     return (await connection.execute(_ENQUEUE_TRUST, {"vpd": vpd})).rowcount
 
 
-async def take(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, Cause]:
+async def claim(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, Cause]:
     """Remove people from the queue, skipping those that another replica has locked."""
-    rows = await connection.execute(_TAKE, columns_of(keys))
-    return {(row.vpd, row.person_id): Cause("feed", row.file, row.file_no) if row.file else _NOBODY for row in rows}
+    rows = await connection.execute(_CLAIM, key_columns(keys))
+    return {(row.vpd, row.person_id): Cause("feed", row.file, row.file_no) if row.file else _NO_CAUSE for row in rows}
 
 
 async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, int]:
@@ -121,13 +121,13 @@ async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, int
     return {row.state: row.number for row in await connection.execute(query)}
 
 
-async def person(connection: AsyncConnection, vpd: str, person_id: str) -> dict[str, Any] | None:
+async def get_person(connection: AsyncConnection, vpd: str, person_id: str) -> dict[str, Any] | None:
     """Return one derived person, or None."""
-    found = await connection.scalar(select(PEOPLE.c.person).where(PEOPLE.c.vpd == vpd, PEOPLE.c.person_id == person_id))
-    return dict(found) if found else None
+    stored = await connection.scalar(select(PEOPLE.c.person).where(PEOPLE.c.vpd == vpd, PEOPLE.c.person_id == person_id))
+    return dict(stored) if stored else None
 
 
-async def with_employee_number(connection: AsyncConnection, vpd: str, number: str) -> list[str]:
+async def find_by_employee_number(connection: AsyncConnection, vpd: str, number: str) -> list[str]:
     """Return the person IDs that have this employee number; nobody has an empty one."""
     if not number:
         return []
@@ -135,7 +135,7 @@ async def with_employee_number(connection: AsyncConnection, vpd: str, number: st
     return list(await connection.scalars(query.order_by(PEOPLE.c.person_id)))
 
 
-async def calendar(connection: AsyncConnection, vpd: str, limit: int) -> list[dict[str, Any]]:
+async def list_upcoming_changes(connection: AsyncConnection, vpd: str, limit: int) -> list[dict[str, Any]]:
     """Return the next people whose state may change without a file, and when."""
     query = select(PEOPLE.c.person_id, PEOPLE.c.state, PEOPLE.c.due).where(
         PEOPLE.c.vpd == vpd, PEOPLE.c.due.is_not(None)
@@ -144,14 +144,14 @@ async def calendar(connection: AsyncConnection, vpd: str, limit: int) -> list[di
     return [{"person_id": row.person_id, "state": row.state, "due": row.due.isoformat()} for row in rows]
 
 
-async def everyone(connection: AsyncConnection, vpd: str, after: str, limit: int) -> dict[PersonKey, str]:
+async def page_states(connection: AsyncConnection, vpd: str, after: str, limit: int) -> dict[PersonKey, str]:
     """Return the next people of a trust by person ID, each with their state."""
     query = select(PEOPLE.c.person_id, PEOPLE.c.state).where(PEOPLE.c.vpd == vpd, PEOPLE.c.person_id > after)
     rows = await connection.execute(query.order_by(PEOPLE.c.person_id).limit(limit))
     return {(vpd, row.person_id): row.state for row in rows}
 
 
-def columns_of(keys: Iterable[PersonKey]) -> dict[str, list[Any]]:
+def key_columns(keys: Iterable[PersonKey]) -> dict[str, list[Any]]:
     """Return keys as two arrays, in key order: rows are locked in key order everywhere."""
     ordered = sorted(set(keys))
     return {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
@@ -188,7 +188,7 @@ _MERGE: Final = (
 )
 
 _ENQUEUE: Final = build_bulk_insert(
-    AGAIN, ("vpd", "person_id", "file", "file_no"), on_conflict="update", update_if="held.file_no < excluded.file_no"
+    REDERIVE_QUEUE, ("vpd", "person_id", "file", "file_no"), on_conflict="update", update_if="held.file_no < excluded.file_no"
 )
 
 _ENQUEUE_TRUST: Final = text(
@@ -196,7 +196,7 @@ _ENQUEUE_TRUST: Final = text(
     f"WHERE vpd = :vpd ORDER BY person_id{_MERGE}"
 )
 
-_TAKE: Final = text(
+_CLAIM: Final = text(
     "WITH chosen AS MATERIALIZED (SELECT a.vpd, a.person_id FROM people.again a "
     f"JOIN {_KEYS} USING (vpd, person_id) ORDER BY 1, 2 FOR UPDATE OF a SKIP LOCKED) "
     "DELETE FROM people.again a USING chosen c WHERE (a.vpd, a.person_id) = (c.vpd, c.person_id) "

@@ -5,37 +5,37 @@ from typing import Final
 import msgspec
 from sqlalchemy import select
 
-from services.people.derivation.hierarchy import Item
-from services.people.derivation.transitions import NON_STAFF, standing
+from services.people.derivation.hierarchy import OrgUnitDetails
+from services.people.derivation.transitions import NON_STAFF, event_for_state
 from services.people.schema import HIERARCHY, METADATA, PEOPLE
 from shared import events
-from shared.db.unit import Unit
+from shared.db.unit import UnitOfWork
 from shared.events import Cause
-from shared.retelling.fates import fates_teller
-from shared.retelling.retelling import Teller
+from shared.retelling.fates import create_outcome_publisher
+from shared.retelling.retelling import StatePublisher
 
 
-async def tell_people(unit: Unit, vpd: str, after: str, limit: int) -> str:
+async def publish_people(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
     """Publish a page of people, ordered by person ID."""
-    mine = (PEOPLE.c.vpd == vpd) & (PEOPLE.c.person_id > after)
-    rows = (await unit.connection.execute(select(PEOPLE).where(mine).order_by(PEOPLE.c.person_id).limit(limit))).all()
+    condition = (PEOPLE.c.vpd == vpd) & (PEOPLE.c.person_id > after)
+    rows = (await uow.connection.execute(select(PEOPLE).where(condition).order_by(PEOPLE.c.person_id).limit(limit))).all()
     for row in rows:
         person = msgspec.convert(row.person, events.Person)
-        if event := standing(person):
+        if event := event_for_state(person):
             stream = "trust" if row.person_id.startswith(NON_STAFF) else "feed"
             cause = Cause(stream, "", row.file_no)
-            unit.emit(event(vpd=vpd, cause=cause, person=person), row.person_id, person.revision)
+            uow.emit(event(vpd=vpd, cause=cause, person=person), row.person_id, person.revision)
     return rows[-1].person_id if len(rows) == limit else ""
 
 
-async def tell_places(unit: Unit, vpd: str, after: str, limit: int) -> str:
+async def publish_org_units(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
     """Publish a page of organisations and positions, ordered by kind and key."""
-    place = HIERARCHY.c.kind + "/" + HIERARCHY.c.key
-    mine = (HIERARCHY.c.vpd == vpd) & (HIERARCHY.c.revision > 0) & (place > after)
-    rows = (await unit.connection.execute(select(HIERARCHY).where(mine).order_by(place).limit(limit))).all()
+    sort_key = HIERARCHY.c.kind + "/" + HIERARCHY.c.key
+    condition = (HIERARCHY.c.vpd == vpd) & (HIERARCHY.c.revision > 0) & (sort_key > after)
+    rows = (await uow.connection.execute(select(HIERARCHY).where(condition).order_by(sort_key).limit(limit))).all()
     for row in rows:
-        item = msgspec.convert(row.item, Item)
-        said = events.HierarchyChanged(
+        item = msgspec.convert(row.item, OrgUnitDetails)
+        event = events.HierarchyChanged(
             vpd=vpd,
             cause=Cause("feed", "", 0),
             kind=row.kind,
@@ -45,12 +45,12 @@ async def tell_places(unit: Unit, vpd: str, after: str, limit: int) -> str:
             parent=item.parent,
             active=item.active,
         )
-        unit.emit(said, row.kind, row.key, row.revision)
+        uow.emit(event, row.kind, row.key, row.revision)
     return f"{rows[-1].kind}/{rows[-1].key}" if len(rows) == limit else ""
 
 
-TELLERS: Final[dict[str, Teller]] = {
-    "people": tell_people,
-    "places": tell_places,
-    "fates": fates_teller("people", METADATA),
+PUBLISHERS: Final[dict[str, StatePublisher]] = {
+    "people": publish_people,
+    "places": publish_org_units,
+    "fates": create_outcome_publisher("people", METADATA),
 }

@@ -8,13 +8,13 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.people import store
 from services.people.derivation.slices import END_OF_TIME
 from services.people.duplicates import pairs
-from services.people.duplicates.rules import identity_of
+from services.people.duplicates.rules import build_identity
 from shared.db.facts import FactStore
 from shared.facts import Fact
 
 MASK: Final = "***"
 
-_SHOWN: Final = frozenset(
+_PUBLIC_COLUMNS: Final = frozenset(
     {
         "person_id", "assignment_id", "effective_start", "effective_end", "system_person_type", "employee_number",
         "applicant_number", "hire_date", "actual_termination_date", "assignment_type", "assignment_number",
@@ -36,58 +36,58 @@ _MASKED: Final = (
 )
 
 
-async def person(
+async def get_person(
     connection: AsyncConnection, facts: FactStore, vpd: str, person_id: str, *, reveal: bool
 ) -> dict[str, Any] | None:
     """Return a derived person with their source facts, or None."""
-    found = await store.person(connection, vpd, person_id)
-    if found is None:
+    derived = await store.get_person(connection, vpd, person_id)
+    if derived is None:
         return None
-    said = (await facts.live(connection, [(vpd, person_id)])).get((vpd, person_id), [])
-    same = await pairs.same_groups(connection, [(vpd, person_id)])
-    masked = {name: MASK for name in _MASKED if found.get(name) and not reveal}
+    live_facts = (await facts.load_live(connection, [(vpd, person_id)])).get((vpd, person_id), [])
+    groups = await pairs.load_duplicate_groups(connection, [(vpd, person_id)])
+    masked = {name: MASK for name in _MASKED if derived.get(name) and not reveal}
     return {
-        **found,
+        **derived,
         **masked,
-        "same_human": [one for one in same.get((vpd, person_id), ()) if one != person_id],
-        "facts": [_fact(one, reveal=reveal) for one in said],
+        "same_human": [member for member in groups.get((vpd, person_id), ()) if member != person_id],
+        "facts": [_fact_json(fact, reveal=reveal) for fact in live_facts],
     }
 
 
-async def search(connection: AsyncConnection, vpd: str, text: str) -> list[dict[str, Any]]:
+async def search_people(connection: AsyncConnection, vpd: str, text: str) -> list[dict[str, Any]]:
     """Return people with this person ID or employee number."""
-    ids = {text, *await store.with_employee_number(connection, vpd, text)}
-    found = [await store.person(connection, vpd, one) for one in sorted(ids)]
-    shown = ("person_id", "state", "employee_number", "hire_date", "termination_date", "same_as")
-    return [{name: one[name] for name in shown if name in one} for one in found if one]
+    ids = {text, *await store.find_by_employee_number(connection, vpd, text)}
+    matches = [await store.get_person(connection, vpd, person_id) for person_id in sorted(ids)]
+    fields = ("person_id", "state", "employee_number", "hire_date", "termination_date", "same_as")
+    return [{name: match[name] for name in fields if name in match} for match in matches if match]
 
 
-async def duplicates(
+async def list_duplicates(
     connection: AsyncConnection, facts: FactStore, vpd: str, state: str, limit: int, *, reveal: bool, after: str = ""
 ) -> list[dict[str, Any]]:
     """Return a page of suspected duplicates. Personal values are included only with ``reveal``.
 
     The cursor is ``<person ID>~<other person ID>`` of the last pair.
     """
-    one, _, other = after.partition("~")
-    rows = await pairs.listing(connection, vpd, state, limit, (one, other))
-    return await _described(connection, facts, vpd, rows, reveal=reveal)
+    person_id, _, other_id = after.partition("~")
+    rows = await pairs.list_pairs(connection, vpd, state, limit, (person_id, other_id))
+    return await _describe_pairs(connection, facts, vpd, rows, reveal=reveal)
 
 
-async def duplicate(
-    connection: AsyncConnection, facts: FactStore, vpd: str, one: str, other: str, *, reveal: bool
+async def get_duplicate(
+    connection: AsyncConnection, facts: FactStore, vpd: str, person_id: str, other_id: str, *, reveal: bool
 ) -> dict[str, Any] | None:
     """Return one pair, or None if it was never suspected or decided."""
-    rows = await pairs.pair(connection, vpd, one, other)
-    return next(iter(await _described(connection, facts, vpd, rows, reveal=reveal)), None)
+    rows = await pairs.get_pair(connection, vpd, person_id, other_id)
+    return next(iter(await _describe_pairs(connection, facts, vpd, rows, reveal=reveal)), None)
 
 
-async def _described(
+async def _describe_pairs(
     connection: AsyncConnection, facts: FactStore, vpd: str, rows: Sequence[Any], *, reveal: bool
 ) -> list[dict[str, Any]]:
-    people = {(vpd, one) for row in rows for one in (row.person_id, row.other_person_id)}
-    held = await facts.live(connection, people)
-    states = {one: (await store.person(connection, vpd, one) or {}).get("state", "unknown") for _, one in people}
+    people = {(vpd, member) for row in rows for member in (row.person_id, row.other_person_id)}
+    live_facts = await facts.load_live(connection, people)
+    states = {member: (await store.get_person(connection, vpd, member) or {}).get("state", "unknown") for _, member in people}
     return [
         {
             "person_id": row.person_id,
@@ -98,18 +98,18 @@ async def _described(
             "why": row.why,
             "decided_at": row.decided_at.isoformat() if row.decided_at else None,
             "people": [
-                {"person_id": one, "state": states[one]} | (_evidence(held.get((vpd, one), ())) if reveal else {})
-                for one in (row.person_id, row.other_person_id)
+                {"person_id": member, "state": states[member]} | (_comparison_fields(live_facts.get((vpd, member), ())) if reveal else {})
+                for member in (row.person_id, row.other_person_id)
             ],
         }
         for row in rows
     ]
 
 
-def _evidence(facts: Sequence[Fact]) -> dict[str, Any]:
+def _comparison_fields(facts: Sequence[Fact]) -> dict[str, Any]:
     """Return the fields an operator compares, including the first name because twins share the rest."""
-    identity = identity_of(facts, END_OF_TIME)
-    described = sorted((one for one in facts if one.entity in ("person", "non_staff")), key=lambda one: one.slice)
+    identity = build_identity(facts, END_OF_TIME)
+    described = sorted((fact for fact in facts if fact.entity in ("person", "non_staff")), key=lambda fact: fact.slice)
     newest: Mapping[str, Any] = described[-1].data if described else {}
     return {
         "first_name": newest.get("first_name", ""),
@@ -119,8 +119,8 @@ def _evidence(facts: Sequence[Fact]) -> dict[str, Any]:
     }
 
 
-def _fact(fact: Fact, *, reveal: bool) -> dict[str, Any]:
-    columns = {name: value if reveal or name in _SHOWN else MASK for name, value in fact.data.items()}
+def _fact_json(fact: Fact, *, reveal: bool) -> dict[str, Any]:
+    columns = {name: value if reveal or name in _PUBLIC_COLUMNS else MASK for name, value in fact.data.items()}
     return {
         "entity": fact.entity,
         "key": fact.key,

@@ -36,7 +36,7 @@ _REMEDIES: Final[dict[str, Remedy]] = {
 }
 
 
-def remedy(code: str) -> Remedy:
+def get_remedy(code: str) -> Remedy:
     """Return the remedy for a rejection. An unknown code needs an operator."""
     if code.startswith("F"):
         return "file"

@@ -3,12 +3,12 @@
 from collections.abc import Iterable
 from datetime import datetime
 
-from shared.attention.matters import Matter
-from shared.metrics.snapshot import ATTENTION, ATTENTION_SECONDS, Reading
+from shared.attention.matters import Issue
+from shared.metrics.snapshot import ATTENTION, ATTENTION_SECONDS, GaugeReading
 
 
-def figures_of(matters: Iterable[Matter], now: datetime) -> Reading:
+def build_issue_gauges(issues: Iterable[Issue], now: datetime) -> GaugeReading:
     """Return the gauge values for these issues."""
-    found: dict[tuple[str, ...], Matter] = {(one.vpd, one.what.value, one.code): one for one in matters if one.number}
-    ages = {key: (now - one.since).total_seconds() for key, one in found.items() if one.since}
-    return {ATTENTION: {key: one.number for key, one in found.items()}, ATTENTION_SECONDS: ages}
+    by_cause: dict[tuple[str, ...], Issue] = {(issue.vpd, issue.what.value, issue.code): issue for issue in issues if issue.number}
+    ages = {key: (now - issue.since).total_seconds() for key, issue in by_cause.items() if issue.since}
+    return {ATTENTION: {key: issue.number for key, issue in by_cause.items()}, ATTENTION_SECONDS: ages}

@@ -13,14 +13,14 @@ from shared.errors import LmsUnavailableError
 from shared.esr.faults import FileCode
 
 
-class What(StrEnum):
+class IssueKind(StrEnum):
     """A kind of issue, with its meaning, advice and page in ``docs``."""
 
     meaning: str
     advice: str
     page: str
 
-    def __new__(cls, value: str, meaning: str = "", advice: str = "", page: str = "") -> "What":
+    def __new__(cls, value: str, meaning: str = "", advice: str = "", page: str = "") -> "IssueKind":
         """Create a member from its four parts. Lookup uses the value alone."""
         member = str.__new__(cls, value)
         member._value_ = value
@@ -211,36 +211,36 @@ class What(StrEnum):
     )
 
 
-URGENT: Final = (
-    What.TRUST_REMOVED,
-    What.FEED_SILENT,
-    What.FILE_HELD,
-    What.FILE_QUARANTINED,
-    What.FILE_STUCK,
-    What.FILE_LOST,
-    What.LMS_WAITS,
-    What.SUSPENSIONS,
+URGENT_KINDS: Final = (
+    IssueKind.TRUST_REMOVED,
+    IssueKind.FEED_SILENT,
+    IssueKind.FILE_HELD,
+    IssueKind.FILE_QUARANTINED,
+    IssueKind.FILE_STUCK,
+    IssueKind.FILE_LOST,
+    IssueKind.LMS_WAITS,
+    IssueKind.SUSPENSIONS,
 )
 """Kinds that cannot wait until the next morning."""
 
-DECIDED_BY_PEOPLE: Final = frozenset({FileCode.F017.value, FileCode.F018.value})
+OPERATOR_DECISION_CODES: Final = frozenset({FileCode.F017.value, FileCode.F018.value})
 """Codes of held files that wait for an operator; the others wait for another file."""
 
-LASTING: Final = timedelta(hours=1)
+GRACE_PERIOD: Final = timedelta(hours=1)
 """An issue that usually resolves itself needs attention once it has lasted this long."""
 
 
-Cause = tuple[str, What, str]
+IssueCause = tuple[str, IssueKind, str]
 """The key of an issue: its trust, kind and code."""
 
 
 @dataclass(frozen=True, slots=True)
-class Matter:
+class Issue:
     """A number of things of one kind that need attention in one trust."""
 
     vpd: str
     """Empty for an issue of the whole installation."""
-    what: What
+    what: IssueKind
     number: int
     code: str = ""
     """The reason, for kinds that have several."""
@@ -250,30 +250,30 @@ class Matter:
     """When the newest of them arose, if known."""
 
     @property
-    def cause(self) -> Cause:
+    def cause(self) -> IssueCause:
         """Trust, kind and code."""
         return (self.vpd, self.what, self.code)
 
     @property
-    def told(self) -> dict[str, str | int]:
+    def as_json(self) -> dict[str, str | int]:
         """The issue as JSON, with its advice."""
         what = self.what
-        said = {"what": what.value, "meaning": what.meaning, "advice": what.advice}
-        return {**said, "number": self.number, "code": self.code}
+        description = {"what": what.value, "meaning": what.meaning, "advice": what.advice}
+        return {**description, "number": self.number, "code": self.code}
 
-    def passes(self, now: datetime) -> bool:
+    def is_transient(self, now: datetime) -> bool:
         """Whether the issue will probably resolve itself, such as an LMS that is being updated."""
-        if self.what is What.FILE_HELD:
-            mostly = self.code not in DECIDED_BY_PEOPLE
+        if self.what is IssueKind.FILE_HELD:
+            usually_resolves = self.code not in OPERATOR_DECISION_CODES
         else:
-            mostly = self.what is What.LMS_WAITS and self.code == LmsUnavailableError.code
-        return mostly and (self.since is None or now - self.since < LASTING)
+            usually_resolves = self.what is IssueKind.LMS_WAITS and self.code == LmsUnavailableError.code
+        return usually_resolves and (self.since is None or now - self.since < GRACE_PERIOD)
 
 
-def merge_matters(matters: Iterable[Matter]) -> list[Matter]:
+def merge_issues(issues: Iterable[Issue]) -> list[Issue]:
     """Add up issues of the same cause: several services may report a late step of the same name."""
-    merged: dict[Cause, Matter] = {}
-    for matter in matters:
-        other = merged.get(matter.cause)
-        merged[matter.cause] = replace(other, number=other.number + matter.number) if other else matter
+    merged: dict[IssueCause, Issue] = {}
+    for issue in issues:
+        other = merged.get(issue.cause)
+        merged[issue.cause] = replace(other, number=other.number + issue.number) if other else issue
     return list(merged.values())

@@ -8,7 +8,7 @@ import msgspec
 from shared.messaging.message import Message, Origin
 from shared.messaging.topology import RECORDS
 
-ENDING: Final = ".bundles"
+BUNDLE_SUFFIX: Final = ".bundles"
 """The suffix of bundle queues and message types. The prefix is the service that owns the records."""
 
 
@@ -28,27 +28,27 @@ class Bundle(msgspec.Struct, frozen=True):
 _DECODER: Final = msgspec.json.Decoder(Bundle)
 
 
-def encode(bundle: Bundle) -> bytes:
+def encode_bundle(bundle: Bundle) -> bytes:
     """Return the message body."""
     return msgspec.json.encode(bundle)
 
 
-def decode(body: bytes) -> Bundle:
+def decode_bundle(body: bytes) -> Bundle:
     """Read a message body. Raises msgspec.DecodeError."""
     return _DECODER.decode(body)
 
 
-def apart(message: Message, bundle: Bundle, places: Iterable[int]) -> Iterator[Message]:
+def unbundle(message: Message, bundle: Bundle, indexes: Iterable[int]) -> Iterator[Message]:
     """Yield the records at these indexes as separate messages, as ``ingest`` would have published them."""
     origin = Origin(message.vpd, message.file, message.file_no)
-    for place in places:
-        line = bundle.line[place]
+    for index in indexes:
+        line = bundle.line[index]
         yield Message(
             exchange=RECORDS,
-            type=bundle.type[place],
+            type=bundle.type[index],
             message_id=origin.message_id(line),
             vpd=message.vpd,
-            body=bytes(bundle.fields[place]),
+            body=bytes(bundle.fields[index]),
             stream=message.stream,
             file=message.file,
             file_no=message.file_no,

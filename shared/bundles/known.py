@@ -12,75 +12,75 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.accounting import Fate
-from shared.bundles.bundle import Bundle, apart, decode
+from shared.bundles.bundle import Bundle, unbundle, decode_bundle
 from shared.db.ledger import FileKey
-from shared.db.news import ACTED_ON
-from shared.db.unit import Unit, Work
+from shared.db.news import PROCESSED_OUTCOMES
+from shared.db.unit import UnitOfWork, UnitOfWorkFactory
 from shared.messaging.message import Message
 
-BATCH: Final = 4
+BUNDLES_PER_BATCH: Final = 4
 """Bundles per batch. Their changed records then form one batch of records instead of four small ones."""
 
 
-class Known:
+class UnchangedRecordFilter:
     """Handles the bundles of records that the service ``schema`` owns."""
 
-    def __init__(self, schema: str, work: Work) -> None:
+    def __init__(self, schema: str, work: UnitOfWorkFactory) -> None:
         self._work = work
-        self._renew = text(_RENEW.format(schema=schema))
+        self._update_versions_sql = text(_UPDATE_VERSIONS.format(schema=schema))
 
     async def on_bundles(self, messages: Sequence[Message]) -> None:
         """Record the outcome of unchanged records, and republish the others individually."""
-        bundles = [(message, decode(message.body)) for message in messages]
-        async with self._work.unit() as unit:
+        bundles = [(message, decode_bundle(message.body)) for message in messages]
+        async with self._work.unit() as uow:
             for message, bundle in bundles:
-                await self._sort_out(unit, message, bundle)
+                await self._filter_bundle(uow, message, bundle)
 
-    async def give_up(self, message: Message, queue: str, error: Exception) -> None:
+    async def handle_failure(self, message: Message, queue: str, error: Exception) -> None:
         """Republish every record individually, because the failure concerns one of them at most.
 
         A message that is not a bundle at all is dead-lettered.
         """
-        async with self._work.unit() as unit:
+        async with self._work.unit() as uow:
             try:
-                bundle = decode(message.body)
+                bundle = decode_bundle(message.body)
             except ValueError:
-                unit.dead_letter(message, queue, error)
+                uow.dead_letter(message, queue, error)
             else:
-                unit.messages += apart(message, bundle, range(len(bundle.line)))
+                uow.messages += unbundle(message, bundle, range(len(bundle.line)))
 
-    async def _sort_out(self, unit: Unit, message: Message, bundle: Bundle) -> None:
-        said_by = await self._renewed(unit.connection, message, bundle)
-        fates = await self._work.ledger.fates(unit.connection, said_by.values())
-        known = {place for place, line in said_by.items() if fates.get(line) in ACTED_ON}
-        for place in known:
-            unit.settle(message.vpd, message.file, bundle.line[place], Fate.UNCHANGED)
-        unit.files[message.vpd, message.file] = (message.vpd, message.stream, message.file_no)
-        unit.messages += apart(message, bundle, (one for one in range(len(bundle.line)) if one not in known))
+    async def _filter_bundle(self, uow: UnitOfWork, message: Message, bundle: Bundle) -> None:
+        previous_lines = await self._update_versions(uow.connection, message, bundle)
+        outcomes = await self._work.ledger.get_outcomes(uow.connection, previous_lines.values())
+        unchanged = {index for index, line in previous_lines.items() if outcomes.get(line) in PROCESSED_OUTCOMES}
+        for index in unchanged:
+            uow.set_outcome(message.vpd, message.file, bundle.line[index], Fate.UNCHANGED)
+        uow.files[message.vpd, message.file] = (message.vpd, message.stream, message.file_no)
+        uow.messages += unbundle(message, bundle, (index for index in range(len(bundle.line)) if index not in unchanged))
 
-    async def _renewed(
+    async def _update_versions(
         self, connection: AsyncConnection, message: Message, bundle: Bundle
     ) -> Mapping[int, tuple[FileKey, int]]:
         """Give identical stored records the new version; return each one's previous file and line, by index."""
-        fields = [bytes(one).decode() for one in bundle.fields]
+        fields = [bytes(raw).decode() for raw in bundle.fields]
         # If a file repeats a record, the last one counts.
-        places = list(dict(zip(zip(bundle.key, fields, strict=True), range(len(fields)), strict=True)).values())
+        indexes = list(dict(zip(zip(bundle.key, fields, strict=True), range(len(fields)), strict=True)).values())
         rows = await connection.execute(
-            self._renew,
+            self._update_versions_sql,
             {
                 "vpd": message.vpd,
                 "file": message.file,
                 "file_no": message.file_no,
-                "entity": [bundle.type[place].partition(".")[0] for place in places],
-                "key": [bundle.key[place] for place in places],
-                "line": [bundle.line[place] for place in places],
-                "fields": [fields[place] for place in places],
+                "entity": [bundle.type[index].partition(".")[0] for index in indexes],
+                "key": [bundle.key[index] for index in indexes],
+                "line": [bundle.line[index] for index in indexes],
+                "fields": [fields[index] for index in indexes],
             },
         )
-        return {places[number - 1]: ((message.vpd, file), line) for number, file, line in rows.all()}
+        return {indexes[number - 1]: ((message.vpd, file), line) for number, file, line in rows.all()}
 
 
-_RENEW: Final = """
+_UPDATE_VERSIONS: Final = """
 WITH held AS MATERIALIZED (
     SELECT t.n, t.line AS new_line, f.*
     FROM unnest(CAST(:entity AS text[]), CAST(:key AS text[]), CAST(:line AS int[]),

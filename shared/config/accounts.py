@@ -35,7 +35,7 @@ class DirectorySettings(_Section):
 
     @field_validator("filter")
     @classmethod
-    def _is_one_expression(cls, text: str | None) -> str | None:
+    def _check_single_expression(cls, text: str | None) -> str | None:
         """Anything else would change the meaning of the search that it is joined to."""
         if text := text and text.strip():
             depths = list(accumulate((character == "(") - (character == ")") for character in text))
@@ -71,25 +71,25 @@ class AccountPolicy(_Section):
     directory: DirectorySettings = DirectorySettings()
 
     @model_validator(mode="after")
-    def _is_whole(self) -> Self:
+    def _check_consistency(self) -> Self:
         looks_up = self.username == "directory" or self.link.by == "directory"
         if looks_up and not (self.directory.url and self.directory.base):
             raise ValueError("user names from the directory need 'directory.url' and 'directory.base'")
         names = [field.to for field in self.fields]
-        twice = sorted({name for name in names if names.count(name) > 1})
-        if twice:
-            raise ValueError(f"profile field {twice[0]} is filled more than once")
+        duplicates = sorted({name for name in names if names.count(name) > 1})
+        if duplicates:
+            raise ValueError(f"profile field {duplicates[0]} is filled more than once")
         if self.hierarchies < self.jobs:
             raise ValueError("'jobs' needs 'hierarchies': a job names its organisation and position")
         return self
 
-    def beside(self, folder: Path) -> Self:
+    def resolve_paths(self, folder: Path) -> Self:
         """Return the policy with relative paths resolved against ``folder``."""
-        told = self.directory
-        directory = told.model_copy(
+        current = self.directory
+        directory = current.model_copy(
             update={
-                "password_file": folder / told.password_file if told.password_file else None,
-                "ca_file": folder / told.ca_file if told.ca_file else None,
+                "password_file": folder / current.password_file if current.password_file else None,
+                "ca_file": folder / current.ca_file if current.ca_file else None,
             }
         )
         return self.model_copy(update={"directory": directory})

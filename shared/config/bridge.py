@@ -20,7 +20,7 @@ from shared.config.accounts import AccountPolicy
 from shared.config.compliance import ComplianceSettings
 from shared.config.console import ConsoleSettings
 from shared.config.lms import LmsSettings
-from shared.config.notices import Place, TimeOfDay
+from shared.config.notices import NotificationChannel, TimeOfDay
 from shared.config.people import PeopleSettings
 from shared.config.secret_file import Sender
 from shared.config_types.connections import Connection
@@ -54,7 +54,7 @@ class Mapping(_Section):
     direction: Direction = "both"
 
     @model_validator(mode="after")
-    def _names_a_competence(self) -> Self:
+    def _require_competence(self) -> Self:
         if not (self.competence or self.competence_id):
             raise ValueError("a mapping names a competence by 'competence' or 'competence_id'")
         return self
@@ -116,7 +116,7 @@ class TrustConfig(_Section):
     completions: CompletionPolicy = CompletionPolicy()
     calendar: FileCalendar = FileCalendar()
     compliance: ComplianceSettings = ComplianceSettings()
-    notify: tuple[Place, ...] = ()
+    notify: tuple[NotificationChannel, ...] = ()
     """Who is notified of issues that need attention."""
     senders: tuple[Sender, ...] = ()
     """Tokens for posting this trust's completions and non-staff over HTTP."""
@@ -129,30 +129,30 @@ class TrustConfig(_Section):
         if profile.endswith((".yaml", ".yml")):
             profile = str(folder / profile)
         parts = {
-            "esr": self.esr.beside(folder),
-            "lms": self.lms.beside(folder),
-            "accounts": self.accounts.beside(folder),
-            "notify": tuple(place.beside(folder) for place in self.notify),
-            "senders": tuple(sender.beside(folder) for sender in self.senders),
+            "esr": self.esr.resolve_paths(folder),
+            "lms": self.lms.resolve_paths(folder),
+            "accounts": self.accounts.resolve_paths(folder),
+            "notify": tuple(channel.resolve_paths(folder) for channel in self.notify),
+            "senders": tuple(sender.resolve_paths(folder) for sender in self.senders),
         }
         return self.model_copy(update={"profile": profile, **parts})
 
     @model_validator(mode="after")
-    def _each_competence_once(self) -> Self:
-        said = Counter(mapping.competence_id or mapping.competence for mapping in self.mappings)
-        twice = [competence for competence, times in said.items() if times > 1]
-        if twice:
-            raise ValueError(f"competence {twice[0]} is mapped more than once")
+    def _check_unique_competences(self) -> Self:
+        counts = Counter(mapping.competence_id or mapping.competence for mapping in self.mappings)
+        duplicates = [competence for competence, times in counts.items() if times > 1]
+        if duplicates:
+            raise ValueError(f"competence {duplicates[0]} is mapped more than once")
         return self
 
     @model_validator(mode="after")
-    def _each_sender_once(self) -> Self:
+    def _check_unique_senders(self) -> Self:
         if len({sender.name for sender in self.senders}) < len(self.senders):
             raise ValueError("two of 'senders' have the same name; the audit could not tell them apart")
         return self
 
     @model_validator(mode="after")
-    def _jobs_have_a_driver(self) -> Self:
+    def _require_jobs_driver(self) -> Self:
         if self.accounts.hierarchies and self.lms.jobs_driver is None:
             raise ValueError(f"'accounts.hierarchies': driver '{self.lms.driver}' has no organisations and jobs")
         return self
@@ -167,10 +167,10 @@ class BridgeConfig(_Section):
     console: ConsoleSettings = ConsoleSettings()
 
     @model_validator(mode="after")
-    def _each_trust_once(self) -> Self:
-        twice = [vpd for vpd, times in Counter(trust.vpd for trust in self.trusts).items() if times > 1]
-        if twice:
-            raise ValueError(f"trust {twice[0]} stands more than once")
+    def _check_unique_trusts(self) -> Self:
+        duplicates = [vpd for vpd, times in Counter(trust.vpd for trust in self.trusts).items() if times > 1]
+        if duplicates:
+            raise ValueError(f"trust {duplicates[0]} stands more than once")
         return self
 
     def trust(self, vpd: str) -> TrustConfig | None:
@@ -190,6 +190,6 @@ class BridgeConfig(_Section):
 def explain(error: ValidationError) -> str:
     """Describe the location and cause of every validation error, without the values, which may be secret."""
     return "; ".join(
-        f"{'.'.join(str(part) for part in fault['loc']) or 'the file'}: {fault['msg']}"
-        for fault in error.errors(include_input=False, include_url=False)
+        f"{'.'.join(str(part) for part in detail['loc']) or 'the file'}: {detail['msg']}"
+        for detail in error.errors(include_input=False, include_url=False)
     )

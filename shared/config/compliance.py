@@ -6,7 +6,7 @@ from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_vali
 
 from shared.cstf import SUBJECTS
 
-Value = Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=240)]
+FilterValue = Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=240)]
 
 NonStaffKind = Literal["volunteer", "student", "bank", "honorary", "other"]
 
@@ -36,18 +36,18 @@ class ComplianceRule(_Section):
     """A competence by its name as ESR writes it, trailing ``|`` included."""
     competence_id: str = Field(default="", max_length=30)
     """A competence by ESR's id in this trust."""
-    positions: tuple[Value, ...] = ()
+    positions: tuple[FilterValue, ...] = ()
     """ESR's position ids, or names."""
-    organisations: tuple[Value, ...] = ()
+    organisations: tuple[FilterValue, ...] = ()
     """ESR's organisation ids."""
-    staff_groups: tuple[Value, ...] = ()
-    assignment_categories: tuple[Value, ...] = ()
+    staff_groups: tuple[FilterValue, ...] = ()
+    assignment_categories: tuple[FilterValue, ...] = ()
     non_staff: tuple[NonStaffKind, ...] = ()
     """Kinds of non-staff. A rule with only this list does not apply to employees."""
 
     @model_validator(mode="after")
-    def _requires_one_thing(self) -> Self:
-        if sum(bool(one) for one in (self.subject, self.competence, self.competence_id)) != 1:
+    def _check_single_requirement(self) -> Self:
+        if sum(bool(value) for value in (self.subject, self.competence, self.competence_id)) != 1:
             raise ValueError("a rule requires one thing: a 'subject', a 'competence' or a 'competence_id'")
         if self.subject not in ("", *SUBJECTS.values()):
             raise ValueError("no such subject of the CSTF")

@@ -6,38 +6,38 @@ from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
-from shared.config.notices import MailServer, Place
+from shared.config.notices import MailServer, NotificationChannel
 
 RoleName = Literal["viewer", "learning manager", "operator", "approver", "auditor"]
 
 EVERY_TRUST = "*"
 
-HERE = frozenset({"127.0.0.1", "::1", "localhost"})
+LOOPBACK_HOSTS = frozenset({"127.0.0.1", "::1", "localhost"})
 
 
-def _safe_address(url: str) -> str:
+def _check_url(url: str) -> str:
     parts = urlsplit(url)
     if parts.scheme not in ("http", "https") or not parts.hostname or parts.username or parts.query or parts.fragment:
         raise ValueError("an address is written https://host/path, without a login")
     return url
 
 
-def _secure_address(url: str) -> str:
-    parts = urlsplit(_safe_address(url))
-    if parts.scheme != "https" and parts.hostname not in HERE:
+def _check_secure_url(url: str) -> str:
+    parts = urlsplit(_check_url(url))
+    if parts.scheme != "https" and parts.hostname not in LOOPBACK_HOSTS:
         raise ValueError("only https keeps a sign-in secret; plain http is for this machine itself")
     return url
 
 
-def _without_slash(url: str) -> str:
+def _strip_trailing_slash(url: str) -> str:
     return url.rstrip("/")
 
 
-Address = Annotated[str, AfterValidator(_safe_address), AfterValidator(_without_slash)]
-SecureAddress = Annotated[str, AfterValidator(_secure_address), AfterValidator(_without_slash)]
-Issuer = Annotated[str, AfterValidator(_secure_address)]
+Url = Annotated[str, AfterValidator(_check_url), AfterValidator(_strip_trailing_slash)]
+SecureUrl = Annotated[str, AfterValidator(_check_secure_url), AfterValidator(_strip_trailing_slash)]
+Issuer = Annotated[str, AfterValidator(_check_secure_url)]
 """Not normalised, because a trailing slash is part of an issuer's identifier."""
-Trust = Annotated[str, StringConstraints(pattern=r"^([0-9]{3,4}|\*)$")]
+TrustSelector = Annotated[str, StringConstraints(pattern=r"^([0-9]{3,4}|\*)$")]
 """A trust's VPD, or ``*`` for every trust that the bridge serves."""
 
 
@@ -49,7 +49,7 @@ class Grant(_Section):
     """What members of a group of the identity provider may do at a trust."""
 
     group: str = Field(min_length=1)
-    trust: Trust
+    trust: TrustSelector
     roles: tuple[RoleName, ...] = Field(min_length=1)
 
 
@@ -74,7 +74,7 @@ class SignIn(_Section):
 class TokenGrant(_Section):
     """What a machine may do at a trust."""
 
-    trust: Trust
+    trust: TrustSelector
     roles: tuple[RoleName, ...] = Field(min_length=1)
 
 
@@ -94,50 +94,50 @@ class SessionLimits(_Section):
     absolute_hours: int = Field(default=10, ge=1, le=24)
 
 
-class ServiceAddresses(_Section):
+class ServiceUrls(_Section):
     """The base URLs of the other services."""
 
-    ingest: Address = "http://ingest:8000"
-    people: Address = "http://people:8000"
-    competency: Address = "http://competency:8000"
-    outbound: Address = "http://outbound:8000"
-    confirmations: Address = "http://confirmations:8000"
+    ingest: Url = "http://ingest:8000"
+    people: Url = "http://people:8000"
+    competency: Url = "http://competency:8000"
+    outbound: Url = "http://outbound:8000"
+    confirmations: Url = "http://confirmations:8000"
 
 
 class ConsoleSettings(_Section):
     """The whole section. Without ``sign_in`` nobody can sign in, but the API still accepts tokens."""
 
-    address: SecureAddress | None = None
+    address: SecureUrl | None = None
     """Where browsers reach the console, for example ``https://bridge.trust.example``."""
     sign_in: SignIn | None = None
     grants: tuple[Grant, ...] = ()
     tokens: tuple[ServiceToken, ...] = ()
     session: SessionLimits = SessionLimits()
-    services: ServiceAddresses = ServiceAddresses()
+    services: ServiceUrls = ServiceUrls()
     mail: MailServer | None = None
     """The mail server for the e-mails that ``notify`` asks for."""
-    notify: tuple[Place, ...] = ()
+    notify: tuple[NotificationChannel, ...] = ()
     """The hosting team's channels: alerts and one summary for all trusts."""
 
     @model_validator(mode="after")
-    def _sign_in_has_an_address(self) -> Self:
+    def _require_address(self) -> Self:
         if self.sign_in is not None and self.address is None:
             raise ValueError("'sign_in' needs 'address', to which the identity provider sends people back")
         return self
 
     @model_validator(mode="after")
-    def _each_token_once(self) -> Self:
+    def _check_unique_tokens(self) -> Self:
         names = [token.name for token in self.tokens]
         if len(set(names)) < len(names):
             raise ValueError("two tokens have the same name")
         return self
 
-    def beside(self, folder: Path) -> Self:
+    def resolve_paths(self, folder: Path) -> Self:
         """Return the settings with relative paths resolved against ``folder``."""
-        tokens = tuple(one.model_copy(update={"token_file": folder / one.token_file}) for one in self.tokens)
+        tokens = tuple(token.model_copy(update={"token_file": folder / token.token_file}) for token in self.tokens)
         sign_in = self.sign_in
         if sign_in is not None and sign_in.client_secret_file is not None:
             sign_in = sign_in.model_copy(update={"client_secret_file": folder / sign_in.client_secret_file})
-        mail = self.mail.beside(folder) if self.mail else None
-        notify = tuple(place.beside(folder) for place in self.notify)
+        mail = self.mail.resolve_paths(folder) if self.mail else None
+        notify = tuple(channel.resolve_paths(folder) for channel in self.notify)
         return self.model_copy(update={"tokens": tokens, "sign_in": sign_in, "mail": mail, "notify": notify})

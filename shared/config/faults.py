@@ -9,11 +9,11 @@ from typing import Any, Final, get_args
 from pydantic import BaseModel, ValidationError
 from pydantic_core import ErrorDetails
 
-from shared.saved.written import Lines, Place, Repeated
+from shared.saved.written import LineMap, KeyPath, DuplicateKey
 
 
 @dataclass(frozen=True, slots=True)
-class Fault:
+class SettingsError:
     """One error in the settings."""
 
     file: str
@@ -30,7 +30,7 @@ class Fault:
         return f"{where}: {self.place}: {self.text}{f'. {self.remedy}' if self.remedy else ''}"
 
 
-_TEXTS: Final = {"missing": "is missing", "extra_forbidden": "is no setting"}
+_MESSAGES: Final = {"missing": "is missing", "extra_forbidden": "is no setting"}
 """Replacements for pydantic's messages."""
 
 _REMEDIES: Final = {
@@ -43,45 +43,45 @@ _REMEDIES: Final = {
 """Remedies by pydantic's error type. Its other messages already say what is expected."""
 
 
-def faults_of(
-    error: ValidationError, model: type[BaseModel], file: Path, lines: Lines, before: Place = ()
-) -> tuple[Fault, ...]:
+def convert_validation_error(
+    error: ValidationError, model: type[BaseModel], file: Path, lines: LineMap, prefix: KeyPath = ()
+) -> tuple[SettingsError, ...]:
     """Convert pydantic's errors. ``prefix`` is the key path of the validated section within the file."""
     return tuple(
-        _fault(found, model, file, lines, before)
-        for found in error.errors(include_input=False, include_url=False, include_context=False)
+        _convert_detail(detail, model, file, lines, prefix)
+        for detail in error.errors(include_input=False, include_url=False, include_context=False)
     )
 
 
-def twice(repeated: Repeated, file: Path) -> Fault:
+def describe_duplicate_key(repeated: DuplicateKey, file: Path) -> SettingsError:
     """Return the error for a duplicate key."""
-    return Fault(str(file), repeated.line, ".".join(map(str, repeated.place)), repeated.text, repeated.remedy)
+    return SettingsError(str(file), repeated.line, ".".join(map(str, repeated.place)), repeated.text, repeated.remedy)
 
 
-def _fault(found: ErrorDetails, model: type[BaseModel], file: Path, lines: Lines, before: Place) -> Fault:
-    place = found["loc"]
-    remedy = _REMEDIES.get(found["type"], "")
-    if found["type"] == "extra_forbidden":
-        near = get_close_matches(str(place[-1]), _keys(model, place[:-1]), 1)
-        remedy = f"Did you mean '{near[0]}'?" if near else "Remove it."
-    whole = (*before, *place)
-    said = ".".join(map(str, whole)) or "the file"
-    text = _TEXTS.get(found["type"]) or found["msg"].removeprefix("Value error, ")
-    return Fault(str(file), lines.of(whole), said, text, remedy)
+def _convert_detail(detail: ErrorDetails, model: type[BaseModel], file: Path, lines: LineMap, prefix: KeyPath) -> SettingsError:
+    key_path = detail["loc"]
+    remedy = _REMEDIES.get(detail["type"], "")
+    if detail["type"] == "extra_forbidden":
+        suggestions = get_close_matches(str(key_path[-1]), _list_allowed_keys(model, key_path[:-1]), 1)
+        remedy = f"Did you mean '{suggestions[0]}'?" if suggestions else "Remove it."
+    full_path = (*prefix, *key_path)
+    dotted_path = ".".join(map(str, full_path)) or "the file"
+    text = _MESSAGES.get(detail["type"]) or detail["msg"].removeprefix("Value error, ")
+    return SettingsError(str(file), lines.line_of(full_path), dotted_path, text, remedy)
 
 
-def _keys(model: type[BaseModel], place: Sequence[int | str]) -> list[str]:
+def _list_allowed_keys(model: type[BaseModel], key_path: Sequence[int | str]) -> list[str]:
     """Return the keys that a section may have."""
-    at: type[BaseModel] | None = model
-    for key in place:
-        if isinstance(key, str) and at is not None:
-            field = next((one for name, one in at.model_fields.items() if key in (name, one.alias)), None)
-            at = next(_models(field.annotation), None) if field else None
-    return [one.alias or name for name, one in at.model_fields.items()] if at else []
+    section: type[BaseModel] | None = model
+    for key in key_path:
+        if isinstance(key, str) and section is not None:
+            field = next((info for name, info in section.model_fields.items() if key in (name, info.alias)), None)
+            section = next(_iter_models(field.annotation), None) if field else None
+    return [info.alias or name for name, info in section.model_fields.items()] if section else []
 
 
-def _models(annotation: Any) -> Iterator[type[BaseModel]]:  # noqa: ANN401 - any annotation of a field
+def _iter_models(annotation: Any) -> Iterator[type[BaseModel]]:  # noqa: ANN401 - any annotation of a field
     if isinstance(annotation, type) and issubclass(annotation, BaseModel):
         yield annotation
     for part in get_args(annotation):
-        yield from _models(part)
+        yield from _iter_models(part)

@@ -146,7 +146,7 @@ class LmsSettings(_ProductSettings, _DriverChoice):
             connections |= driver.list_connections(self)
         return connections
 
-    def beside(self, folder: Path) -> Self:
+    def resolve_paths(self, folder: Path) -> Self:
         """Return the settings with relative paths resolved against ``folder``."""
         return _resolve_paths(self, folder).model_copy(
             update={

@@ -14,16 +14,16 @@ from pydantic import BaseModel, ConfigDict, Field, StringConstraints, Validation
 
 from shared.codes import Code
 from shared.config.bridge import Direction, Mapping, explain
-from shared.config.faults import faults_of, twice
+from shared.config.faults import convert_validation_error, describe_duplicate_key
 from shared.config_types.days import Day
-from shared.cstf import SUBJECTS, subject_of
+from shared.cstf import SUBJECTS, parse_core_skill
 from shared.errors import DecisionError
-from shared.saved.written import NoYamlError, read_yaml
+from shared.saved.written import InvalidYamlError, read_yaml
 
-Source = Literal["own", "brought_before_hire", "brought_after_hire"]
+TrainingSource = Literal["own", "brought_before_hire", "brought_after_hire"]
 """The origin of training: this trust, or another employer through Inter Authority Transfer."""
 
-SOURCES: Final[tuple[Source, ...]] = ("own", "brought_before_hire", "brought_after_hire")
+SOURCES: Final[tuple[TrainingSource, ...]] = ("own", "brought_before_hire", "brought_after_hire")
 
 Name = Annotated[str, StringConstraints(min_length=1, max_length=700, pattern=r"^[^\x00-\x1f\x7f-\x9f\u2028\u2029]+$")]
 """A name or id as ESR or the LMS writes it: without control characters and line breaks, which YAML would change."""
@@ -36,7 +36,7 @@ class _Section(BaseModel):
 class Acceptance(_Section):
     """Which achievements count as the certification. The others become evidence."""
 
-    sources: tuple[Source, ...] = SOURCES
+    sources: tuple[TrainingSource, ...] = SOURCES
     max_age_months: int | None = Field(default=None, ge=0, le=1200)
     """The maximum age of transferred training on the day of hire."""
 
@@ -50,7 +50,7 @@ class AcceptanceRule(Acceptance):
     """A level of the subject; empty: each."""
 
     @model_validator(mode="after")
-    def _of_a_subject(self) -> Self:
+    def _check_subject(self) -> Self:
         if self.subject not in ("", *SUBJECTS.values()):
             raise ValueError("no such subject of the CSTF")
         if self.level and not self.subject:
@@ -60,11 +60,11 @@ class AcceptanceRule(Acceptance):
 
 PERIOD: Final = r"^[1-9][0-9]{0,3} (day|week|month|year)s?$"
 
-ExpiryOf = Literal["lms", "esr", "local"]
+ExpirySource = Literal["lms", "esr", "local"]
 """The source of the expiry sent to ESR: the LMS, the period of ESR's definition, or the mapping's period."""
 
 
-class Dates(_Section):
+class DateRules(_Section):
     """How dates are calculated, and which side wins where they differ."""
 
     when_they_differ: Literal["newest", "esr", "lms"] = "newest"
@@ -88,7 +88,7 @@ class Renewal(_Section):
     """Applies to ``fixed`` only."""
 
 
-class Row(_Section):
+class MappingRow(_Section):
     """Maps one ESR competence to one LMS certification. Several rows give one-to-many and many-to-one."""
 
     competence: Name | Literal[""] = ""
@@ -104,13 +104,13 @@ class Row(_Section):
     """The last achievement or completion date that the row applies to."""
     accept: Acceptance | None = None
     """Overrides the trust's rules."""
-    expiry: ExpiryOf = "lms"
+    expiry: ExpirySource = "lms"
     """Which expiry is sent to ESR."""
     period: str = Field(default="", pattern=rf"{PERIOD}|^$")
     """The trust's own renewal period; empty with ``expiry: local``: it does not expire."""
 
     @model_validator(mode="after")
-    def _makes_sense(self) -> Self:
+    def _check_consistency(self) -> Self:
         if not (self.competence or self.competence_id):
             raise ValueError("a mapping names a competence by 'competence' or 'competence_id'")
         if self.starts and self.until and self.until < self.starts:
@@ -142,20 +142,20 @@ class Row(_Section):
 class MappingSet(_Section):
     """The content of one version of the mappings."""
 
-    mappings: tuple[Row, ...] = ()
+    mappings: tuple[MappingRow, ...] = ()
     accept: tuple[AcceptanceRule, ...] = ()
     """The first matching rule applies. Without one, everything is accepted."""
     for_esr: tuple[Name, ...] = ()
     """The trust's own list: ids or names of competences that go to ESR besides the subjects of the CSTF."""
-    dates: Dates = Dates()
+    dates: DateRules = DateRules()
     renewals: tuple[Renewal, ...] = ()
     """How the LMS renews certifications. Dates are predicted only for those listed."""
     on_removal: Literal["report", "withdraw"] = "report"
     """What happens in the LMS to an achievement that ESR deletes: it stays and is reported, or is withdrawn."""
 
     @model_validator(mode="after")
-    def _renewals_once(self) -> Self:
-        named = [one.certification for one in self.renewals]
+    def _check_unique_renewals(self) -> Self:
+        named = [renewal.certification for renewal in self.renewals]
         if len(named) != len(set(named)):
             raise ValueError("a certification has two renewals")
         return self
@@ -212,46 +212,46 @@ class MappingCode(Code):
     )
 
 
-def of_config(mappings: Sequence[Mapping]) -> MappingSet:
+def mappings_from_config(mappings: Sequence[Mapping]) -> MappingSet:
     """Convert the simple form in ``bridge.yaml``: no date limits, and every competence is sent to ESR."""
-    rows = tuple(Row.model_validate(one.model_dump()) for one in mappings)
-    others = dict.fromkeys(row.said for row in rows if row.competence_id or not subject_of(row.competence))
+    rows = tuple(MappingRow.model_validate(mapping.model_dump()) for mapping in mappings)
+    others = dict.fromkeys(row.said for row in rows if row.competence_id or not parse_core_skill(row.competence))
     return MappingSet(mappings=rows, for_esr=tuple(others))
 
 
-def as_json(said: MappingSet) -> dict[str, Any]:
+def mappings_to_json(mapping_set: MappingSet) -> dict[str, Any]:
     """Return a set as JSON, omitting defaults."""
-    return said.model_dump(mode="json", by_alias=True, exclude_defaults=True)
+    return mapping_set.model_dump(mode="json", by_alias=True, exclude_defaults=True)
 
 
-def as_yaml(said: MappingSet) -> str:
+def mappings_to_yaml(mapping_set: MappingSet) -> str:
     """Return a set as YAML that ``mappings_from_yaml`` can read."""
-    return yaml.safe_dump(as_json(said), sort_keys=False, allow_unicode=True, width=110)
+    return yaml.safe_dump(mappings_to_json(mapping_set), sort_keys=False, allow_unicode=True, width=110)
 
 
-def from_yaml(text: str) -> MappingSet:
+def mappings_from_yaml(text: str) -> MappingSet:
     """Parse a set from YAML, keeping ids and dates as written. Raises DecisionError with line and key."""
     try:
-        written = read_yaml(text, blanks=True)
-    except NoYamlError as error:
+        document = read_yaml(text, blanks=True)
+    except InvalidYamlError as error:
         raise DecisionError(f"not valid YAML: {error.text}") from None
-    faults = tuple(twice(one, Path()) for one in written.repeated)
+    errors = tuple(describe_duplicate_key(duplicate, Path()) for duplicate in document.duplicates)
     try:
-        said = MappingSet.model_validate({} if written.said in (None, "") else written.said)
+        mapping_set = MappingSet.model_validate({} if document.data in (None, "") else document.data)
     except ValidationError as error:
-        faults += faults_of(error, MappingSet, Path(), written.lines())
-    if faults:
-        told = "; ".join(f"line {one.line}: {one.place}: {one.text}. {one.remedy}".rstrip(". ") for one in faults)
-        raise DecisionError(f"the mappings are not as they should be: {told}")
-    return said
+        errors += convert_validation_error(error, MappingSet, Path(), document.lines())
+    if errors:
+        details = "; ".join(f"line {problem.line}: {problem.place}: {problem.text}. {problem.remedy}".rstrip(". ") for problem in errors)
+        raise DecisionError(f"the mappings are not as they should be: {details}")
+    return mapping_set
 
 
-def from_json(said: Any, *, stored: bool = False) -> MappingSet:  # noqa: ANN401 - JSON
+def mappings_from_json(data: Any, *, stored: bool = False) -> MappingSet:  # noqa: ANN401 - JSON
     """Parse a set from JSON. Raises DecisionError naming each invalid key.
 
     With ``stored``, unknown keys are ignored, because a newer release may have written them.
     """
     try:
-        return MappingSet.model_validate(said, extra="ignore" if stored else None)
+        return MappingSet.model_validate(data, extra="ignore" if stored else None)
     except ValidationError as error:
         raise DecisionError(f"the mappings are not as they should be: {explain(error)}") from None

@@ -7,45 +7,45 @@ from typing import Annotated, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
-from shared.attention.matters import URGENT, What
+from shared.attention.matters import URGENT_KINDS, IssueKind
 
 TimeOfDay = Annotated[str, StringConstraints(pattern=r"^([01][0-9]|2[0-3]):[0-5][0-9]$")]
 
-Address = Annotated[str, StringConstraints(pattern=r"^[^@\s<>,;]+@[^@\s<>,;]+$")]
+EmailAddress = Annotated[str, StringConstraints(pattern=r"^[^@\s<>,;]+@[^@\s<>,;]+$")]
 
 
 class _Section(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True, serialize_by_alias=True)
 
 
-class Quiet(_Section):
+class QuietHours(_Section):
     """Hours without notifications. Alerts are sent afterwards if they still apply."""
 
     since: TimeOfDay = Field(alias="from")
     until: TimeOfDay
 
-    def holds(self, time: str) -> bool:
+    def contains(self, time: str) -> bool:
         """Whether a time of day (``HH:MM``) is within the hours, which may span midnight."""
         if self.since <= self.until:
             return self.since <= time < self.until
         return time >= self.since or time < self.until
 
 
-class Place(_Section):
+class NotificationChannel(_Section):
     """One destination for notifications: e-mail recipients, a chat channel such as Teams or Slack, or a webhook."""
 
-    mail: tuple[Address, ...] = ()
+    mail: tuple[EmailAddress, ...] = ()
     address_file: Path | None = None
     """A file containing an Apprise URL. The URL is a secret, because anyone who has it can post there."""
     webhook: Annotated[str, StringConstraints(pattern=r"^https?://[^\s@]+$")] | None = None
     secret_file: Path | None = None
     """A file containing the secret that signs the webhook's messages."""
-    alerts: tuple[What, ...] = URGENT
+    alerts: tuple[IssueKind, ...] = URGENT_KINDS
     summary: TimeOfDay | Literal[""] = "07:30"
-    quiet: Quiet | None = None
+    quiet: QuietHours | None = None
 
     @model_validator(mode="after")
-    def _is_one_place(self) -> Self:
+    def _check_single_destination(self) -> Self:
         if sum(map(bool, (self.mail, self.address_file, self.webhook))) != 1:
             raise ValueError("a place has one of 'mail', 'address_file' and 'webhook'")
         if (self.webhook is None) != (self.secret_file is None):
@@ -61,7 +61,7 @@ class Place(_Section):
         identity = "\n".join([*sorted(self.mail), address_file, self.webhook or ""])
         return hashlib.sha256(identity.encode()).hexdigest()[:16]
 
-    def beside(self, folder: Path) -> Self:
+    def resolve_paths(self, folder: Path) -> Self:
         """Return the settings with relative paths resolved against ``folder``."""
         files = {name: folder / path for name in ("address_file", "secret_file") if (path := getattr(self, name))}
         return self.model_copy(update=files)
@@ -87,10 +87,10 @@ class MailServer(_Section):
     """With ``oauth``, the mailbox to log in to; by default the sender's."""
     password_file: Path | None = None
     oauth: MailOAuth | None = None
-    sender: Address
+    sender: EmailAddress
 
     @model_validator(mode="after")
-    def _password_is_kept_secret(self) -> Self:
+    def _check_login(self) -> Self:
         if self.oauth and self.password_file:
             raise ValueError("give 'password_file' or 'oauth', not both")
         if not self.oauth and bool(self.user) != bool(self.password_file):
@@ -99,7 +99,7 @@ class MailServer(_Section):
             raise ValueError("a login needs 'security: starttls' or 'tls'")
         return self
 
-    def beside(self, folder: Path) -> Self:
+    def resolve_paths(self, folder: Path) -> Self:
         """Return the settings with relative paths resolved against ``folder``."""
         if self.oauth:
             oauth = self.oauth.model_copy(update={"client_secret_file": folder / self.oauth.client_secret_file})

@@ -4,27 +4,27 @@ from typing import Annotated
 
 from pydantic import BaseModel, ConfigDict, StringConstraints
 
-Value = Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=240)]
+FilterValue = Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=240)]
 
 
 class _Section(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True)
 
 
-class Selection(_Section):
+class AssignmentFilter(_Section):
     """Selects the assignments that match any value of any list.
 
     Matching ignores case. An organisation does not include those beneath it.
     """
 
-    payrolls: tuple[Value, ...] = ()
-    positions: tuple[Value, ...] = ()
+    payrolls: tuple[FilterValue, ...] = ()
+    positions: tuple[FilterValue, ...] = ()
     """ESR's position ids, or names."""
-    organisations: tuple[Value, ...] = ()
+    organisations: tuple[FilterValue, ...] = ()
     """ESR's organisation ids."""
-    staff_groups: tuple[Value, ...] = ()
-    assignment_categories: tuple[Value, ...] = ()
-    assignment_numbers: tuple[Value, ...] = ()
+    staff_groups: tuple[FilterValue, ...] = ()
+    assignment_categories: tuple[FilterValue, ...] = ()
+    assignment_numbers: tuple[FilterValue, ...] = ()
 
 
 class PeopleSettings(_Section):
@@ -33,5 +33,5 @@ class PeopleSettings(_Section):
     A change is not applied automatically: an operator reviews its effect and applies it (see docs/people.md).
     """
 
-    include: Selection = Selection()
-    exclude: Selection = Selection()
+    include: AssignmentFilter = AssignmentFilter()
+    exclude: AssignmentFilter = AssignmentFilter()

@@ -9,11 +9,11 @@ from pydantic import ValidationError
 
 from shared.config.bridge import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
-from shared.config.faults import Fault, faults_of, twice
-from shared.config.yaml_file import UnreadableError, read_file
+from shared.config.faults import SettingsError, convert_validation_error, describe_duplicate_key
+from shared.config.yaml_file import UnreadableSettingsError, read_yaml_file
 from shared.errors import ConfigurationError
-from shared.saved.names import is_passed_over
-from shared.saved.written import Lines, Place, Repeated
+from shared.saved.names import is_ignored_name
+from shared.saved.written import LineMap, KeyPath, DuplicateKey
 
 TRUSTS: Final = "trusts"
 TRUSTS_FROM: Final = "trusts_from"
@@ -24,142 +24,142 @@ class TrustSection:
     """One trust's section. ``trust`` has unresolved paths, and is None if the section is invalid."""
 
     file: Path
-    place: Place
-    lines: Lines
+    place: KeyPath
+    lines: LineMap
     vpd: str = ""
     """Empty if the section does not identify its trust."""
     trust: TrustConfig | None = None
-    faults: tuple[Fault, ...] = ()
+    faults: tuple[SettingsError, ...] = ()
 
-    def with_fault(self, text: str, remedy: str = "", key: str = "") -> "TrustSection":
+    def with_error(self, text: str, remedy: str = "", key: str = "") -> "TrustSection":
         """Return the section with one more error, at a key such as ``lms.url``."""
-        place = (*self.place, *(key.split(".") if key else ()))
-        said = ".".join(map(str, place)) or "the file"
-        found = Fault(str(self.file), self.lines.of(place), said, text, remedy)
-        return replace(self, faults=(*self.faults, found))
+        key_path = (*self.place, *(key.split(".") if key else ()))
+        dotted_path = ".".join(map(str, key_path)) or "the file"
+        error = SettingsError(str(self.file), self.lines.line_of(key_path), dotted_path, text, remedy)
+        return replace(self, faults=(*self.faults, error))
 
 
 @dataclass(frozen=True, slots=True)
-class Reading:
+class LoadedSettings:
     """The content of all settings files. ``faults`` are the errors that belong to no trust."""
 
     path: Path
     sections: tuple[TrustSection, ...] = ()
     console: ConsoleSettings | None = None
     """With unresolved paths; None if it is invalid or the file cannot be read."""
-    faults: tuple[Fault, ...] = ()
+    faults: tuple[SettingsError, ...] = ()
     folder: Path | None = None
     """The folder of further trusts, if any."""
 
     @property
-    def all_faults(self) -> tuple[Fault, ...]:
+    def all_errors(self) -> tuple[SettingsError, ...]:
         """The top-level errors and those of every trust."""
-        return (*self.faults, *(fault for section in self.sections for fault in section.faults))
+        return (*self.faults, *(error for section in self.sections for error in section.faults))
 
 
-def read_settings(path: Path) -> Reading:
+def read_settings(path: Path) -> LoadedSettings:
     """Load all settings, validating each trust separately so that one trust's errors do not affect the others."""
     try:
-        written = read_file(path)
-    except UnreadableError as error:
-        return Reading(path, faults=(error.fault,))
-    if unclear := [twice(one, path) for one in written.repeated if not _of_a_trust(one)]:
-        return Reading(path, faults=tuple(unclear))  # a duplicate key may hide a trust
-    said, lines = written.said, written.lines()
-    if not isinstance(said, dict):
-        return Reading(path, faults=tuple(_of_the_whole(path, said, lines)))
-    listed = said.get(TRUSTS)
-    named = said.get(TRUSTS_FROM)
-    folder = path.parent / named if isinstance(named, str) and named else None
-    sections, faults = _in_folder(path, folder) if folder else ([], [])
-    if isinstance(listed, list):
-        found = [_section(path, (TRUSTS, number), one, lines) for number, one in enumerate(listed)]
-        sections = [_with_repeated(section, written.repeated) for section in found] + sections
+        document = read_yaml_file(path)
+    except UnreadableSettingsError as error:
+        return LoadedSettings(path, faults=(error.fault,))
+    if duplicates := [describe_duplicate_key(duplicate, path) for duplicate in document.duplicates if not _is_within_trust(duplicate)]:
+        return LoadedSettings(path, faults=tuple(duplicates))  # a duplicate key may hide a trust
+    data, lines = document.data, document.lines()
+    if not isinstance(data, dict):
+        return LoadedSettings(path, faults=tuple(_validate_top_level(path, data, lines)))
+    trust_list = data.get(TRUSTS)
+    folder_name = data.get(TRUSTS_FROM)
+    folder = path.parent / folder_name if isinstance(folder_name, str) and folder_name else None
+    sections, errors = _load_folder(path, folder) if folder else ([], [])
+    if isinstance(trust_list, list):
+        inline = [_parse_section(path, (TRUSTS, number), entry, lines) for number, entry in enumerate(trust_list)]
+        sections = [_add_duplicate_errors(section, document.duplicates) for section in inline] + sections
     # Validate the rest of the file. The list of trusts is included only if it is not a valid list.
-    rest = said | ({TRUSTS: []} if isinstance(listed, list) or (listed is None and folder) else {})
-    faults += _of_the_whole(path, rest, lines)
-    if not sections and not faults:
-        faults.append(Fault(str(path), lines.of((TRUSTS,)), TRUSTS, "there is no trust", "Add one, with its 'vpd'."))
-    return Reading(path, _each_once(sections), _console(said.get("console")), tuple(faults), folder)
+    rest = data | ({TRUSTS: []} if isinstance(trust_list, list) or (trust_list is None and folder) else {})
+    errors += _validate_top_level(path, rest, lines)
+    if not sections and not errors:
+        errors.append(SettingsError(str(path), lines.line_of((TRUSTS,)), TRUSTS, "there is no trust", "Add one, with its 'vpd'."))
+    return LoadedSettings(path, _reject_duplicate_trusts(sections), _parse_console(data.get("console")), tuple(errors), folder)
 
 
 def load_config(path: Path) -> BridgeConfig:
     """Load ``bridge.yaml``. Raises ConfigurationError naming the file, the key and the problem."""
     reading = read_settings(path)
-    if reading.all_faults:
-        raise ConfigurationError(sentence_of(path, reading.all_faults))
+    if reading.all_errors:
+        raise ConfigurationError(format_errors(path, reading.all_errors))
     trusts = [section.trust.beside(path.parent) for section in reading.sections if section.trust]
     console = reading.console or ConsoleSettings()
-    return BridgeConfig(trusts=tuple(trusts), console=console.beside(path.parent))
+    return BridgeConfig(trusts=tuple(trusts), console=console.resolve_paths(path.parent))
 
 
-def _of_the_whole(path: Path, said: Any, lines: Lines) -> list[Fault]:  # noqa: ANN401 - any YAML
+def _validate_top_level(path: Path, data: Any, lines: LineMap) -> list[SettingsError]:  # noqa: ANN401 - any YAML
     try:
-        BridgeConfig.model_validate(said)
+        BridgeConfig.model_validate(data)
     except ValidationError as error:
-        return list(faults_of(error, BridgeConfig, path, lines))
+        return list(convert_validation_error(error, BridgeConfig, path, lines))
     return []
 
 
-def _console(said: Any) -> ConsoleSettings | None:  # noqa: ANN401 - any YAML
+def _parse_console(data: Any) -> ConsoleSettings | None:  # noqa: ANN401 - any YAML
     try:
-        return ConsoleSettings() if said is None else ConsoleSettings.model_validate(said)
+        return ConsoleSettings() if data is None else ConsoleSettings.model_validate(data)
     except ValidationError:
         return None  # validating the whole file has already reported why
 
 
-def _in_folder(path: Path, folder: Path) -> tuple[list[TrustSection], list[Fault]]:
+def _load_folder(path: Path, folder: Path) -> tuple[list[TrustSection], list[SettingsError]]:
     try:
-        files = sorted(one for one in folder.iterdir() if one.suffix in (".yaml", ".yml"))
+        files = sorted(entry for entry in folder.iterdir() if entry.suffix in (".yaml", ".yml"))
     except OSError as error:
-        return [], [Fault(str(path), 0, TRUSTS_FROM, f"{folder} cannot be read: {error.strerror}")]
-    return [_of_file(file) for file in files if not is_passed_over(file.name)], []
+        return [], [SettingsError(str(path), 0, TRUSTS_FROM, f"{folder} cannot be read: {error.strerror}")]
+    return [_load_trust_file(file) for file in files if not is_ignored_name(file.name)], []
 
 
-def _of_file(file: Path) -> TrustSection:
+def _load_trust_file(file: Path) -> TrustSection:
     try:
-        written = read_file(file)
-    except UnreadableError as error:
-        return TrustSection(file, (), Lines(), faults=(error.fault,))
-    return _with_repeated(_section(file, (), written.said, written.lines()), written.repeated)
+        document = read_yaml_file(file)
+    except UnreadableSettingsError as error:
+        return TrustSection(file, (), LineMap(), faults=(error.fault,))
+    return _add_duplicate_errors(_parse_section(file, (), document.data, document.lines()), document.duplicates)
 
 
-def _section(file: Path, place: Place, said: Any, lines: Lines) -> TrustSection:  # noqa: ANN401 - the same
-    found = said.get("vpd") if isinstance(said, dict) else None
-    vpd = found if isinstance(found, str) else ""
+def _parse_section(file: Path, place: KeyPath, data: Any, lines: LineMap) -> TrustSection:  # noqa: ANN401 - the same
+    raw_vpd = data.get("vpd") if isinstance(data, dict) else None
+    vpd = raw_vpd if isinstance(raw_vpd, str) else ""
     try:
-        return TrustSection(file, place, lines, vpd, TrustConfig.model_validate(said))
+        return TrustSection(file, place, lines, vpd, TrustConfig.model_validate(data))
     except ValidationError as error:
-        return TrustSection(file, place, lines, vpd, faults=faults_of(error, TrustConfig, file, lines, place))
+        return TrustSection(file, place, lines, vpd, faults=convert_validation_error(error, TrustConfig, file, lines, place))
 
 
-def _of_a_trust(repeated: Repeated) -> bool:
+def _is_within_trust(repeated: DuplicateKey) -> bool:
     """Whether a duplicate key in ``bridge.yaml`` is inside one trust's section."""
     return repeated.place[0] == TRUSTS and len(repeated.place) > 2
 
 
-def _with_repeated(section: TrustSection, repeated: tuple[Repeated, ...]) -> TrustSection:
+def _add_duplicate_errors(section: TrustSection, repeated: tuple[DuplicateKey, ...]) -> TrustSection:
     """Return a section with an error for each of its duplicate keys."""
     depth = len(section.place)
-    mine = [one for one in repeated if one.place[:depth] == section.place]
-    if any(len(one.place) == depth + 1 for one in mine):
+    own = [duplicate for duplicate in repeated if duplicate.place[:depth] == section.place]
+    if any(len(duplicate.place) == depth + 1 for duplicate in own):
         section = replace(section, vpd="", trust=None)  # a missing dash may have merged two trusts
-    return replace(section, faults=(*section.faults, *(twice(one, section.file) for one in mine)))
+    return replace(section, faults=(*section.faults, *(describe_duplicate_key(duplicate, section.file) for duplicate in own)))
 
 
-def _each_once(sections: list[TrustSection]) -> tuple[TrustSection, ...]:
+def _reject_duplicate_trusts(sections: list[TrustSection]) -> tuple[TrustSection, ...]:
     times = Counter(section.vpd for section in sections if section.vpd)
     return tuple(
-        section.with_fault(f"trust {section.vpd} stands more than once", "Keep one of them.", "vpd")
+        section.with_error(f"trust {section.vpd} stands more than once", "Keep one of them.", "vpd")
         if times[section.vpd] > 1
         else section
         for section in sections
     )
 
 
-def sentence_of(path: Path, faults: tuple[Fault, ...]) -> str:
+def format_errors(path: Path, errors: tuple[SettingsError, ...]) -> str:
     """Return all errors as one message that starts with the file name."""
-    if len(faults) == 1 and faults[0].place == "the file" and faults[0].text.startswith(("cannot", "is not")):
-        return f"{faults[0].file} {faults[0].text}"
-    told = [f"{'' if one.file == str(path) else f'{one.file}: '}{one.place}: {one.text}" for one in faults]
-    return f"{path}: {'; '.join(dict.fromkeys(told))}"
+    if len(errors) == 1 and errors[0].place == "the file" and errors[0].text.startswith(("cannot", "is not")):
+        return f"{errors[0].file} {errors[0].text}"
+    details = [f"{'' if error.file == str(path) else f'{error.file}: '}{error.place}: {error.text}" for error in errors]
+    return f"{path}: {'; '.join(dict.fromkeys(details))}"

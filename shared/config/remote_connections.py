@@ -2,13 +2,13 @@
 
 from shared.config.bridge import BridgeConfig
 from shared.config_types.connections import Connection
-from shared.transport.rounds import Line
+from shared.transport.rounds import PollTarget
 
 
-def connections(config: BridgeConfig) -> dict[Line, Connection]:
+def list_remote_connections(config: BridgeConfig) -> dict[PollTarget, Connection]:
     """Return the remote connections of every trust's ESR folders (``esr``) and LMS folders (``lms``)."""
     return {
-        Line(trust.vpd, folder, connection.address): connection
+        PollTarget(trust.vpd, folder, connection.address): connection
         for trust in config.trusts
         for folder, connection in (("esr", trust.esr), ("lms", trust.lms.connection))
         if connection.remote

@@ -13,7 +13,7 @@ from shared.saved.secrets import read_secret
 MIN_TOKEN_CHARACTERS: Final = 20
 
 
-def secret(vpd: str, path: Path | None) -> Callable[[], str]:
+def create_secret_reader(vpd: str, path: Path | None) -> Callable[[], str]:
     """Return a function that rereads a secret on each call, and raises ConfigurationError if it is unusable."""
 
     def read() -> str:
@@ -36,7 +36,7 @@ class Sender(BaseModel):
     """The token's name in the audit trail and the log."""
     token_file: Path
 
-    def beside(self, folder: Path) -> Self:
+    def resolve_paths(self, folder: Path) -> Self:
         """Return the settings with a relative path resolved against ``folder``."""
         return self.model_copy(update={"token_file": folder / self.token_file})
 

@@ -11,12 +11,12 @@ from typing import Annotated, Final, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
-Folder = Annotated[str, StringConstraints(pattern=r"^[^\x00-\x1f\x7f]*$")]
+RemoteFolder = Annotated[str, StringConstraints(pattern=r"^[^\x00-\x1f\x7f]*$")]
 """A remote folder, absolute or relative to the login's home; empty if it is not used."""
 
-_PORTS: Final = {"sftp": 22, "ftps": 21}
+_DEFAULT_PORTS: Final = {"sftp": 22, "ftps": 21}
 
-_ONLY_FOR: Final = {
+_TRANSPORTS_BY_SETTING: Final = {
     "path": ("folder",),
     "host": ("sftp", "ftps"),
     "port": ("sftp", "ftps"),
@@ -29,9 +29,9 @@ _ONLY_FOR: Final = {
     "ca_file": ("ftps",),
 }
 
-_KEY_LINE: Final = "a line as OpenSSH writes public keys is needed, such as 'ssh-ed25519 AAAA...'"
+_HOST_KEY_HINT: Final = "a line as OpenSSH writes public keys is needed, such as 'ssh-ed25519 AAAA...'"
 
-_FILES: Final = ("password_file", "key_file", "key_passphrase_file", "host_key_file", "ca_file", "path")
+_PATH_SETTINGS: Final = ("password_file", "key_file", "key_passphrase_file", "host_key_file", "ca_file", "path")
 
 
 class Connection(BaseModel):
@@ -56,8 +56,8 @@ class Connection(BaseModel):
     """A file of such lines, in place of ``host_key``."""
     ca_file: Path | None = None
     """CA certificates (PEM) for an FTPS server. The default is the system's trust store."""
-    collect_from: Folder = "Out"
-    deliver_to: Folder = "In"
+    collect_from: RemoteFolder = "Out"
+    deliver_to: RemoteFolder = "In"
     pattern: Annotated[str, StringConstraints(min_length=1, pattern=r"^[^\x00-\x1f\x7f/]*$")] | None = None
     """Names that are collected, with ``*``, ``?`` and ``[...]``, whatever their case."""
     remove: bool = False
@@ -70,8 +70,8 @@ class Connection(BaseModel):
     """How long one file may take altogether."""
 
     @model_validator(mode="after")
-    def _is_whole(self) -> Self:
-        for name, transports in _ONLY_FOR.items():
+    def _check_consistency(self) -> Self:
+        for name, transports in _TRANSPORTS_BY_SETTING.items():
             if getattr(self, name) and self.transport not in transports:
                 raise ValueError(f"'{name}' is not for transport '{self.transport}'")
         if not self.remote and self.model_fields_set - {"transport"}:
@@ -111,21 +111,21 @@ class Connection(BaseModel):
     @property
     def port_number(self) -> int:
         """The port, or the transport's usual one."""
-        return self.port or _PORTS.get(self.transport, 0)
+        return self.port or _DEFAULT_PORTS.get(self.transport, 0)
 
-    def beside(self, folder: Path) -> "Connection":
+    def resolve_paths(self, folder: Path) -> "Connection":
         """Return the connection with relative paths resolved against ``folder``."""
-        said = {name: value for name in _FILES if (value := getattr(self, name)) is not None}
-        return self.model_copy(update={name: folder / value for name, value in said.items()})
+        paths = {name: value for name in _PATH_SETTINGS if (value := getattr(self, name)) is not None}
+        return self.model_copy(update={name: folder / value for name, value in paths.items()})
 
 
 def check_host_keys(text: str) -> list[str]:
     """Return a text's public keys, one per line. Raises ValueError without quoting the text."""
     lines = [line for line in map(str.strip, text.splitlines()) if line and not line.startswith("#")]
     if not lines:
-        raise ValueError(f"no host key: {_KEY_LINE}")
+        raise ValueError(f"no host key: {_HOST_KEY_HINT}")
     if not all(map(_is_public_key, lines)):
-        raise ValueError(f"a host key cannot be read: {_KEY_LINE}")
+        raise ValueError(f"a host key cannot be read: {_HOST_KEY_HINT}")
     return lines
 
 

@@ -5,7 +5,7 @@ from typing import Any, Final, Literal
 
 from pydantic import ConfigDict, Field
 
-from shared.choices import MOST_ROWS
+from shared.choices import MAX_ROWS
 from shared.contracts.base import (
     MAX_BIGINT,
     TRUST,
@@ -54,7 +54,7 @@ class DecisionQuery(RequestModel):
     subject: Identifier = ""
     accounts: bool = False
     after: int = Field(default=0, ge=0, le=MAX_BIGINT)
-    limit: Limit = MOST_ROWS
+    limit: Limit = MAX_ROWS
 
 
 class AccountQuery(RequestModel):
@@ -64,7 +64,7 @@ class AccountQuery(RequestModel):
     """
 
     after: Identifier = ""
-    limit: Limit = MOST_ROWS
+    limit: Limit = MAX_ROWS
     warnings: bool = False
 
 

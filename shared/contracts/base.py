@@ -5,7 +5,7 @@ from typing import Annotated, Any, Final
 
 from pydantic import BaseModel, ConfigDict, Field, PlainSerializer, WithJsonSchema
 
-from shared.choices import MOST_ROWS
+from shared.choices import MAX_ROWS
 
 TRUST: Final = "/v1/trusts/{vpd}"
 """The path under which a trust's routes are served."""
@@ -15,8 +15,8 @@ STORABLE: Final = r"^[^\x00]*$"
 
 MAX_BIGINT: Final = 2**63 - 1
 
-Limit = Annotated[int, Field(ge=1, le=MOST_ROWS)]
-SampleLimit = Annotated[int, Field(ge=0, le=MOST_ROWS)]
+Limit = Annotated[int, Field(ge=1, le=MAX_ROWS)]
+SampleLimit = Annotated[int, Field(ge=0, le=MAX_ROWS)]
 """How many examples to list beside a count."""
 
 Identifier = Annotated[str, Field(max_length=255, pattern=STORABLE)]

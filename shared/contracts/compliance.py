@@ -5,7 +5,7 @@ from typing import Final, Literal
 
 from pydantic import Field
 
-from shared.choices import MOST_PEOPLE, ComplianceBy, ComplianceStatus
+from shared.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
 from shared.contracts.base import TRUST, RequestModel, ResponseModel
 from shared.contracts.operation import Audit, Operation
 
@@ -28,7 +28,7 @@ class ExportQuery(ComplianceFilter):
 class StatisticsQuery(ExportQuery):
     """How to group the statistics."""
 
-    by: ComplianceBy = "trust"
+    by: ComplianceGrouping = "trust"
 
 
 class TrendQuery(ComplianceFilter):
@@ -41,7 +41,7 @@ class PeopleQuery(ExportQuery):
     """Which requirements to list. Revealing names is audited."""
 
     status: ComplianceStatus = "lacking"
-    limit: int | None = Field(default=None, ge=1, le=MOST_PEOPLE, description="By default 1000 as JSON, otherwise all.")
+    limit: int | None = Field(default=None, ge=1, le=MAX_COMPLIANCE_ROWS, description="By default 1000 as JSON, otherwise all.")
     reveal: bool = False
 
 

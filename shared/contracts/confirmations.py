@@ -5,7 +5,7 @@ from typing import Final, Literal
 
 from pydantic import Field
 
-from shared.choices import MOST_LIVES, MOST_ROWS
+from shared.choices import MAX_COMPLETION_HISTORIES, MAX_ROWS
 from shared.contracts.base import (
     TRUST,
     Counts,
@@ -40,13 +40,13 @@ class ItemQuery(CompletionFilter):
     state: Literal["open", "confirmed", "rejected"] | None = None
     code: Identifier | None = None
     overdue: bool = False
-    limit: Limit = MOST_ROWS
+    limit: Limit = MAX_ROWS
 
 
 class LedgerQuery(CompletionFilter):
     """A page of the ledger. ``after`` is the previous page's ``next``."""
 
-    limit: int = Field(default=50, ge=1, le=MOST_LIVES)
+    limit: int = Field(default=50, ge=1, le=MAX_COMPLETION_HISTORIES)
 
 
 class PageQuery(RequestModel):

@@ -4,7 +4,7 @@ from typing import Annotated, Final
 
 from pydantic import Field
 
-from shared.attention.matters import What
+from shared.attention.matters import IssueKind
 from shared.contracts.base import TRUST, NoParameters, Reason, ResponseModel, Timestamp
 from shared.contracts.common import PendingResync, PersonalData
 from shared.contracts.operation import Audit, Operation
@@ -13,7 +13,7 @@ from shared.contracts.operation import Audit, Operation
 class IssueDecision(Reason):
     """A decision about the issues of one kind. Without ``code`` it is about all of them."""
 
-    what: What
+    what: IssueKind
     code: Annotated[str, Field(max_length=100)] | None = None
 
 

@@ -4,7 +4,7 @@ from typing import Final, Literal
 
 from pydantic import Field
 
-from shared.choices import PAGE
+from shared.choices import DEFAULT_PAGE_SIZE
 from shared.contracts.base import TRUST, Counts, Limit, NoParameters, Reason, RequestModel, ResponseModel, Timestamp
 from shared.contracts.dead_letters import LetterSelection, SearchTerm
 from shared.contracts.operation import Audit, Operation
@@ -23,7 +23,7 @@ class PlanRequest(LetterSelection):
 class RunQuery(RequestModel):
     """How many runs to list."""
 
-    limit: Limit = PAGE
+    limit: Limit = DEFAULT_PAGE_SIZE
 
 
 class RunItemQuery(RequestModel):
@@ -31,7 +31,7 @@ class RunItemQuery(RequestModel):
 
     state: SearchTerm = ""
     after: int = Field(default=0, ge=0)
-    limit: Limit = PAGE
+    limit: Limit = DEFAULT_PAGE_SIZE
 
 
 class RunSummary(ResponseModel):

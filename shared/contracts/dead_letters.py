@@ -4,7 +4,7 @@ from typing import Annotated, Any, Final, Literal
 
 from pydantic import AwareDatetime, Field
 
-from shared.choices import PAGE, LetterState
+from shared.choices import DEFAULT_PAGE_SIZE, DeadLetterState
 from shared.contracts.base import TRUST, Attributed, Limit, NoParameters, Reason, RequestModel, ResponseModel, Timestamp
 from shared.contracts.operation import Audit, Operation
 
@@ -15,7 +15,7 @@ LineNumber = Annotated[int, Field(ge=0, le=2**31 - 1)]
 class LetterFilter(RequestModel):
     """Which dead letters to act on. ``staff`` is a person ID, or an employee, applicant or assignment number."""
 
-    state: LetterState | None = "open"
+    state: DeadLetterState | None = "open"
     code: str = ""
     queue: str = ""
     type: str = ""
@@ -34,7 +34,7 @@ class LetterFilter(RequestModel):
 class LetterQuery(RequestModel):
     """A page of dead letters. ``after`` is the ID of the previous page's last one."""
 
-    state: LetterState | Literal["any"] = "open"
+    state: DeadLetterState | Literal["any"] = "open"
     code: SearchTerm = ""
     queue: SearchTerm = ""
     type: SearchTerm = ""
@@ -49,13 +49,13 @@ class LetterQuery(RequestModel):
     since: AwareDatetime | None = None
     until: AwareDatetime | None = None
     after: SearchTerm = ""
-    limit: Limit = PAGE
+    limit: Limit = DEFAULT_PAGE_SIZE
 
 
 class GroupQuery(RequestModel):
     """The state of the dead letters to group."""
 
-    state: LetterState = "open"
+    state: DeadLetterState = "open"
 
 
 class ActionQuery(RequestModel):
@@ -64,7 +64,7 @@ class ActionQuery(RequestModel):
     letter: SearchTerm = ""
     operation: int = Field(default=0, ge=0)
     after: int = Field(default=0, ge=0)
-    limit: Limit = PAGE
+    limit: Limit = DEFAULT_PAGE_SIZE
 
 
 class EditRequest(Reason):

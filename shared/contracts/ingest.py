@@ -5,7 +5,7 @@ from typing import Final, Literal
 
 from pydantic import Field
 
-from shared.choices import PAGE, FileStatus
+from shared.choices import DEFAULT_PAGE_SIZE, FileStatus
 from shared.contracts.base import (
     TRUST,
     Attributed,
@@ -36,7 +36,7 @@ class FileQuery(RequestModel):
     requests: bool = True
     after: Cursor = ""
     before: Cursor = ""
-    limit: Limit = PAGE
+    limit: Limit = DEFAULT_PAGE_SIZE
 
 
 class FileDecision(Reason):

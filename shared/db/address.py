@@ -15,7 +15,7 @@ from sqlalchemy.exc import ArgumentError
 from shared.errors import ConfigurationError
 from shared.network.tls import create_ssl_context
 
-_OF_LIBPQ: Final = frozenset(
+_DSN_OPTIONS: Final = frozenset(
     {
         "sslmode",
         "sslrootcert",
@@ -31,7 +31,7 @@ _OF_LIBPQ: Final = frozenset(
 )
 """Options that asyncpg accepts only in a DSN, not as arguments."""
 
-_WITHOUT_EFFECT: Final = frozenset(
+_IGNORED_OPTIONS: Final = frozenset(
     {
         "application_name",  # each pool has a name of its own
         "fallback_application_name",
@@ -48,7 +48,7 @@ _WITHOUT_EFFECT: Final = frozenset(
     }
 )
 
-_OF_THE_DRIVER: Final = frozenset(
+_DRIVER_OPTIONS: Final = frozenset(
     {
         "direct_tls",
         "host",
@@ -63,7 +63,7 @@ _SEVERAL_HOSTS: Final = re.compile(r"^(?P<before>\w+://(?:[^/?#]*@)?)(?P<hosts>[
 
 
 @dataclass(frozen=True, slots=True)
-class Address:
+class DatabaseUrl:
     """A database's URL and connection options."""
 
     url: URL
@@ -71,61 +71,61 @@ class Address:
     """Arguments of ``asyncpg.connect``."""
 
 
-def read_address(url: str) -> Address:
+def parse_database_url(url: str) -> DatabaseUrl:
     """Parse a database URL. Raises ConfigurationError, which never quotes it."""
     try:
-        found = make_url(_with_hosts_apart(url))
+        parsed = make_url(_split_hosts(url))
     except (ArgumentError, ValueError):
         raise ConfigurationError("the database's address cannot be read; see docs/postgresql.md") from None
-    said = {key: value if isinstance(value, str) else value[-1] for key, value in found.query.items()}
-    if said.get("channel_binding") == "require":
+    query = {key: value if isinstance(value, str) else value[-1] for key, value in parsed.query.items()}
+    if query.get("channel_binding") == "require":
         raise ConfigurationError(
             "the database's address asks for 'channel_binding=require', which our driver cannot do; "
             "take it out, and let 'sslmode=verify-full' prove the server instead"
         )
-    if unknown := said.keys() - _OF_LIBPQ - _WITHOUT_EFFECT - _OF_THE_DRIVER - {"channel_binding", "options"}:
+    if unknown := query.keys() - _DSN_OPTIONS - _IGNORED_OPTIONS - _DRIVER_OPTIONS - {"channel_binding", "options"}:
         raise ConfigurationError(
             f"the database's address has an option that is not known: {', '.join(sorted(unknown))}"
         )
     options: dict[str, Any] = {}
-    for_driver = {key: value for key, value in said.items() if key in _OF_LIBPQ}
-    if _by_the_system(for_driver):
-        options["ssl"] = _trusted_by_the_system(for_driver)
+    for_driver = {key: value for key, value in query.items() if key in _DSN_OPTIONS}
+    if _uses_system_trust(for_driver):
+        options["ssl"] = _create_system_ssl_context(for_driver)
         for_driver = {key: value for key, value in for_driver.items() if not key.startswith("ssl")}
     if for_driver:
         options["dsn"] = f"postgresql://?{urlencode(for_driver)}"
-    if "options" in said:
-        options["server_settings"] = {"options": said["options"]}
-    return Address(found.set(query={key: found.query[key] for key in said.keys() & _OF_THE_DRIVER}), options)
+    if "options" in query:
+        options["server_settings"] = {"options": query["options"]}
+    return DatabaseUrl(parsed.set(query={key: parsed.query[key] for key in query.keys() & _DRIVER_OPTIONS}), options)
 
 
-def _with_hosts_apart(url: str) -> str:
+def _split_hosts(url: str) -> str:
     """Write several hosts (``one:5432,other:5432``) as SQLAlchemy reads them."""
     match = _SEVERAL_HOSTS.match(url)
     if match is None:
         return url
     hosts = [host if re.search(r":\d+$", host) else f"{host}:5432" for host in match["hosts"].split(",")]
-    mark = "&" if "?" in match["after"] else "?"
-    return f"{match['before']}{match['after']}{mark}{urlencode([('host', host) for host in hosts])}"
+    separator = "&" if "?" in match["after"] else "?"
+    return f"{match['before']}{match['after']}{separator}{urlencode([('host', host) for host in hosts])}"
 
 
-def _by_the_system(said: Mapping[str, str]) -> bool:
+def _uses_system_trust(query: Mapping[str, str]) -> bool:
     """Whether to use the system's trust store: it was named, or verification is on and no CA file was given."""
-    if (named := said.get("sslrootcert")) is not None:
+    if (named := query.get("sslrootcert")) is not None:
         return named == "system"
     return (
         "PGSSLROOTCERT" not in os.environ
-        and said.get("sslmode") in {"verify-ca", "verify-full"}
+        and query.get("sslmode") in {"verify-ca", "verify-full"}
         and not Path("~/.postgresql/root.crt").expanduser().exists()
     )
 
 
-def _trusted_by_the_system(said: Mapping[str, str]) -> ssl.SSLContext:
+def _create_system_ssl_context(query: Mapping[str, str]) -> ssl.SSLContext:
     context = create_ssl_context()
-    context.check_hostname = said.get("sslmode") != "verify-ca"
-    if certificate := said.get("sslcert"):
+    context.check_hostname = query.get("sslmode") != "verify-ca"
+    if certificate := query.get("sslcert"):
         try:
-            context.load_cert_chain(certificate, said.get("sslkey"), said.get("sslpassword"))
+            context.load_cert_chain(certificate, query.get("sslkey"), query.get("sslpassword"))
         except OSError as error:
             raise ConfigurationError(f"'sslcert' or 'sslkey' of the database's address: {error.strerror}") from None
     return context

@@ -12,31 +12,31 @@ from sqlalchemy.engine import ExceptionContext
 from sqlalchemy.event import listen
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_engine
 
-from shared.db.address import read_address
+from shared.db.address import parse_database_url
 from shared.db.rights.roles import DEFAULT_ROLES
-from shared.db.session import Session
-from shared.transient import sqlstate
+from shared.db.session import TypeCachingConnection
+from shared.transient import get_sqlstate
 
-STATEMENT_SECONDS: Final = 60
+STATEMENT_TIMEOUT_SECONDS: Final = 60
 """A statement that takes longer is cancelled and retried, so nothing hangs."""
 
-_SESSION: Final = "SET jit = off; SET plan_cache_mode = force_custom_plan"
+_SESSION_SETTINGS: Final = "SET jit = off; SET plan_cache_mode = force_custom_plan"
 """A plan cached while a table was empty would scan the whole table for ever.
 
 Statements carry whole batches, so planning each one costs almost nothing.
 """
 
-LAZILY: Final = "set_config('synchronous_commit', 'off', true)"
+ASYNC_COMMIT: Final = "set_config('synchronous_commit', 'off', true)"
 """Select this in a transaction to commit without waiting for the disk.
 
 Use it only for work that can be redone if the server crashes within a second. A later synchronous commit makes this one
 durable too.
 """
 
-READ_ONLY: Final = "25006"
+READ_ONLY_SQLSTATE: Final = "25006"
 """The SQLSTATE of a write on a read-only server."""
 
-_CONFINE: Final = text("""
+_RESTRICT_TO_TRUST: Final = text("""
 SELECT set_config('esrbridge.vpd', :vpd, true), set_config(
     'role', coalesce(pg_get_userbyid(to_regrole(quote_ident(current_user || '_reader'))), :default_reader), true
 )
@@ -48,7 +48,7 @@ An administrator has no reader role of its own, and gets the default.
 
 
 def make_engine(
-    url: str, *, name: str, pool: int = 10, statement_seconds: int | None = STATEMENT_SECONDS, role: str = ""
+    url: str, *, name: str, pool: int = 10, statement_seconds: int | None = STATEMENT_TIMEOUT_SECONDS, role: str = ""
 ) -> AsyncEngine:
     """Return an engine for a ``postgresql://`` URL; ``name`` appears in ``pg_stat_activity``.
 
@@ -56,12 +56,12 @@ def make_engine(
     work. ``role`` is a role to switch to after logging in. ``statement_seconds=None`` disables the timeout, for
     migrations, which may build an index or wait for another host.
     """
-    address = read_address(url)
+    address = parse_database_url(url)
     engine = create_async_engine(
         address.url.set(drivername="postgresql+asyncpg"),
         pool_size=pool,
         max_overflow=0,
-        pool_timeout=STATEMENT_SECONDS,
+        pool_timeout=STATEMENT_TIMEOUT_SECONDS,
         json_deserializer=msgspec.json.decode,
         hide_parameters=True,  # an error's text must not hold the row it failed on
         connect_args={
@@ -73,16 +73,16 @@ def make_engine(
                 "timezone": "UTC",
                 **address.options.get("server_settings", {}),
             },
-            "async_creator_fn": partial(_connect, _SESSION + (f"; SET ROLE {role}" if role else "")),
+            "async_creator_fn": partial(_connect, _SESSION_SETTINGS + (f"; SET ROLE {role}" if role else "")),
         },
     )
-    listen(engine.sync_engine, "handle_error", _leave_a_standby)
+    listen(engine.sync_engine, "handle_error", _disconnect_if_read_only)
     return engine
 
 
-async def _connect(settings: str, **arguments: Any) -> Session:  # noqa: ANN401 - the driver's own
+async def _connect(settings: str, **arguments: Any) -> TypeCachingConnection:  # noqa: ANN401 - the driver's own
     """Open a session. Settings that PgBouncer refuses as startup parameters are set afterwards."""
-    connection: Session = await asyncpg.connect(**arguments, connection_class=Session)  # type: ignore[no-untyped-call]
+    connection: TypeCachingConnection = await asyncpg.connect(**arguments, connection_class=TypeCachingConnection)  # type: ignore[no-untyped-call]
     try:
         await connection.execute(settings)
     except BaseException:
@@ -91,16 +91,16 @@ async def _connect(settings: str, **arguments: Any) -> Session:  # noqa: ANN401 
     return connection
 
 
-def _leave_a_standby(failure: ExceptionContext) -> None:
+def _disconnect_if_read_only(failure: ExceptionContext) -> None:
     """Discard all pooled connections once one reaches a read-only server.
 
     After a failover, existing connections still go to the old primary; only new ones reach the new one.
     """
-    if sqlstate(failure.original_exception) == READ_ONLY:
+    if get_sqlstate(failure.original_exception) == READ_ONLY_SQLSTATE:
         failure.is_disconnect = True
 
 
-class Reader:
+class TrustReader:
     """Read-only access for APIs, restricted to one trust by row-level security rather than by WHERE clauses."""
 
     def __init__(self, engine: AsyncEngine, service: str) -> None:
@@ -111,5 +111,5 @@ class Reader:
     async def trust(self, vpd: str) -> AsyncIterator[AsyncConnection]:
         """Yield a read-only connection that sees only the rows of trust ``vpd``."""
         async with self._engine.begin() as connection:
-            await connection.execute(_CONFINE, {"vpd": vpd, "default_reader": DEFAULT_ROLES.reader(self._service)})
+            await connection.execute(_RESTRICT_TO_TRUST, {"vpd": vpd, "default_reader": DEFAULT_ROLES.reader(self._service)})
             yield connection

@@ -12,14 +12,14 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 from shared.accounting import Fate
 from shared.db import tables
 from shared.db.bulk import build_bulk_insert
-from shared.db.engine import LAZILY
+from shared.db.engine import ASYNC_COMMIT
 from shared.db.ledger import FileKey
 from shared.facts import Deletion, Fact, Version
 from shared.records import Batch
 
 
 @dataclass(frozen=True, slots=True)
-class Stored:
+class StoreResult:
     """The result of storing a fact.
 
     ``repeats`` is the earlier line with identical data, if nothing came in between. ``lost_by`` is the previous owner,
@@ -31,22 +31,22 @@ class Stored:
     lost_by: str = ""
 
 
-Again = Callable[[AsyncConnection, Mapping[tuple[str, str], Version]], Awaitable[None]]
+ScheduleDerivation = Callable[[AsyncConnection, Mapping[tuple[str, str], Version]], Awaitable[None]]
 """Schedules owners (trust, person) to be derived again, each with the version that caused it."""
 
 
-_LAZILY: Final = text(f"SELECT {LAZILY}")
+_SET_ASYNC_COMMIT: Final = text(f"SELECT {ASYNC_COMMIT}")
 
-_SUPERSEDED: Final = Stored(Fate.SUPERSEDED)
-_APPLIED: Final = Stored(Fate.APPLIED)
+_SUPERSEDED: Final = StoreResult(Fate.SUPERSEDED)
+_APPLIED: Final = StoreResult(Fate.APPLIED)
 
 
 class FactStore:
     """SQL on the ``facts`` and ``deletions`` tables of one schema. Batches only: one statement whatever the size."""
 
     def __init__(self, schema: str) -> None:
-        self._upsert = _sql(_UPSERT, schema)
-        self._make_room = _sql(_MAKE_ROOM, schema)
+        self._upsert = _for_schema(_UPSERT, schema)
+        self._delete_replaced_sql = _for_schema(_DELETE_REPLACED, schema)
         self._delete = build_bulk_insert(
             tables.deletions(MetaData(schema=schema)),
             ("vpd", "entity", "key", "file_no", "line"),
@@ -54,16 +54,16 @@ class FactStore:
             update_if="(held.file_no, held.line) < (excluded.file_no, excluded.line)",
             sort=True,
         )
-        self._owners = _sql(_OWNERS, schema)
-        self._live = _sql(_LIVE, schema)
+        self._owners = _for_schema(_OWNERS, schema)
+        self._live = _for_schema(_LIVE, schema)
 
     async def commit(
         self,
         engine: AsyncEngine,
         batch: Batch,
-        again: Again,
-        settle: Callable[[AsyncConnection, Batch], Awaitable[None]] | None = None,
-    ) -> list[Stored]:
+        schedule_derivation: ScheduleDerivation,
+        prepare_batch: Callable[[AsyncConnection, Batch], Awaitable[None]] | None = None,
+    ) -> list[StoreResult]:
         """Store a batch in its own transaction, so that all later derivations see it; return each fact's result.
 
         Deletions are stored first, so that an older fact in the same batch is recognised as superseded.
@@ -76,75 +76,75 @@ class FactStore:
         async with engine.begin() as connection:
             if any(record.message.line for record, _ in (*batch.facts, *batch.deletions)):
                 # The lines' outcomes are committed synchronously next, before any message is acknowledged.
-                await connection.execute(_LAZILY)
-            if settle:
-                await settle(connection, batch)
-            lost = await self.make_room(connection, [fact for record, fact in batch.facts if record.message.replay])
+                await connection.execute(_SET_ASYNC_COMMIT)
+            if prepare_batch:
+                await prepare_batch(connection, batch)
+            lost = await self.delete_replaced(connection, [fact for record, fact in batch.facts if record.message.replay])
             await self.delete(connection, [deletion for _, deletion in batch.deletions])
             stored = await self.save(connection, [fact for _, fact in batch.facts])
-            said = zip(batch.facts, stored, strict=True)
-            lost |= {(fact.vpd, one.lost_by): fact.version for (_, fact), one in said if one.lost_by}
+            results = zip(batch.facts, stored, strict=True)
+            lost |= {(fact.vpd, result.lost_by): fact.version for (_, fact), result in results if result.lost_by}
             if lost:
-                await again(connection, lost)
+                await schedule_derivation(connection, lost)
             return stored
 
-    async def make_room(self, connection: AsyncConnection, facts: Sequence[Fact]) -> dict[tuple[str, str], Version]:
+    async def delete_replaced(self, connection: AsyncConnection, facts: Sequence[Fact]) -> dict[tuple[str, str], Version]:
         """Delete stored facts with the same key and version but other content; return their owners."""
         if not facts:
             return {}
-        rows = await connection.execute(self._make_room, _columns(facts))
+        rows = await connection.execute(self._delete_replaced_sql, _columns(facts))
         return {(vpd, owner): Version(file, file_no, line) for vpd, owner, file, file_no, line in rows if owner}
 
-    async def save(self, connection: AsyncConnection, facts: Sequence[Fact]) -> list[Stored]:
+    async def save(self, connection: AsyncConnection, facts: Sequence[Fact]) -> list[StoreResult]:
         """Store facts and return the outcome of each: applied, unchanged or superseded."""
         stored = [_SUPERSEDED] * len(facts)
         newest: dict[tuple[str, str, str, str], int] = {}
         for index, fact in enumerate(facts):
-            held = newest.setdefault(fact.identity, index)
-            if held != index and facts[held].version.order <= fact.version.order:
+            first_index = newest.setdefault(fact.identity, index)
+            if first_index != index and facts[first_index].version.order <= fact.version.order:
                 newest[fact.identity] = index
         chosen = [index for _, index in sorted(newest.items())]
         if not chosen:
             return stored
         rows = await connection.execute(self._upsert, _columns([facts[index] for index in chosen]))
         for number, verdict, file, line, lost_by in rows.all():
-            at = chosen[number - 1]
+            position = chosen[number - 1]
             if verdict == "new":
-                stored[at] = Stored(Fate.APPLIED, lost_by=lost_by) if lost_by else _APPLIED
+                stored[position] = StoreResult(Fate.APPLIED, lost_by=lost_by) if lost_by else _APPLIED
             elif verdict == "same":
-                stored[at] = Stored(Fate.UNCHANGED, ((facts[at].vpd, file), line) if file else None)
+                stored[position] = StoreResult(Fate.UNCHANGED, ((facts[position].vpd, file), line) if file else None)
         return stored
 
     async def delete(self, connection: AsyncConnection, deletions: Sequence[Deletion]) -> None:
         """Store tombstones, keeping the newest version per key."""
         newest: dict[tuple[str, str, str], Deletion] = {}
-        for one in sorted(deletions, key=lambda one: one.version.order):
-            newest[one.vpd, one.entity, one.key] = one
+        for deletion in sorted(deletions, key=lambda one: one.version.order):
+            newest[deletion.vpd, deletion.entity, deletion.key] = deletion
         if newest:
             await connection.execute(self._delete, _deletion_columns([newest[key] for key in sorted(newest)]))
 
-    async def owners(
-        self, connection: AsyncConnection, said: Sequence[Fact | Deletion]
+    async def find_owners(
+        self, connection: AsyncConnection, items: Sequence[Fact | Deletion]
     ) -> dict[tuple[str, str, str], set[tuple[str, str]]]:
         """Return the owners (trust, person) of the facts stored under these keys, by trust, entity and key."""
-        found: dict[tuple[str, str, str], set[tuple[str, str]]] = defaultdict(set)
-        if said:
-            for vpd, entity, key, owner in (await connection.execute(self._owners, _key_columns(said))).all():
-                found[vpd, entity, key].add((vpd, owner))
-        return found
+        owners_by_key: dict[tuple[str, str, str], set[tuple[str, str]]] = defaultdict(set)
+        if items:
+            for vpd, entity, key, owner in (await connection.execute(self._owners, _key_columns(items))).all():
+                owners_by_key[vpd, entity, key].add((vpd, owner))
+        return owners_by_key
 
-    async def live(
+    async def load_live(
         self, connection: AsyncConnection, owners: Iterable[tuple[str, str]]
     ) -> dict[tuple[str, str], list[Fact]]:
         """Return the facts of each (trust, owner) that no newer deletion and no newer owner of the key has removed."""
-        wanted = list(owners)
-        found: dict[tuple[str, str], list[Fact]] = defaultdict(list)
+        keys = list(owners)
+        facts: dict[tuple[str, str], list[Fact]] = defaultdict(list)
         rows = await connection.execute(
-            self._live, {"vpd": [vpd for vpd, _ in wanted], "owner": [owner for _, owner in wanted]}
+            self._live, {"vpd": [vpd for vpd, _ in keys], "owner": [owner for _, owner in keys]}
         )
         for vpd, entity, key, begin, owner, file, file_no, line, data in rows.all():
-            found[vpd, owner].append(Fact(vpd, entity, key, begin, owner, Version(file, file_no, line), data))
-        return found
+            facts[vpd, owner].append(Fact(vpd, entity, key, begin, owner, Version(file, file_no, line), data))
+        return facts
 
 
 # LATERAL with LIMIT or OFFSET forces an index lookup per row. With a plain join the planner may prefer to scan the
@@ -188,7 +188,7 @@ FROM incoming i LEFT JOIN LATERAL (
 The newest slice decides the owner of all, and this one may now be the newest.
 """
 
-_MAKE_ROOM: Final = """
+_DELETE_REPLACED: Final = """
 DELETE FROM {schema}.facts WHERE ctid = ANY(ARRAY(
     SELECT f.at FROM unnest(CAST(:vpd AS text[]), CAST(:entity AS text[]), CAST(:key AS text[]),
         CAST(:slice AS text[]), CAST(:owner AS text[]), CAST(:file AS text[]), CAST(:file_no AS bigint[]),
@@ -229,7 +229,7 @@ ORDER BY f.vpd, f.owner, f.entity, f.key, f.slice
 """Slices of one key may name different owners after a correction in ESR. All belong to the newest one's owner."""
 
 
-def _sql(statement: str, schema: str) -> TextClause:
+def _for_schema(statement: str, schema: str) -> TextClause:
     return text(statement.format(schema=schema))
 
 
@@ -248,16 +248,16 @@ def _columns(facts: Sequence[Fact]) -> dict[str, list[Any]]:
     }
 
 
-def _key_columns(said: Sequence[Fact | Deletion]) -> dict[str, list[Any]]:
+def _key_columns(items: Sequence[Fact | Deletion]) -> dict[str, list[Any]]:
     return {
-        "vpd": [one.vpd for one in said],
-        "entity": [one.entity for one in said],
-        "key": [one.key for one in said],
+        "vpd": [item.vpd for item in items],
+        "entity": [item.entity for item in items],
+        "key": [item.key for item in items],
     }
 
 
 def _deletion_columns(deletions: Sequence[Deletion]) -> dict[str, list[Any]]:
     return _key_columns(deletions) | {
-        "file_no": [one.version.file_no for one in deletions],
-        "line": [one.version.line for one in deletions],
+        "file_no": [deletion.version.file_no for deletion in deletions],
+        "line": [deletion.version.line for deletion in deletions],
     }

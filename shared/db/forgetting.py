@@ -13,60 +13,60 @@ from shared.db.engine import make_engine
 from shared.db.releases import SERVICES
 from shared.errors import ConfigurationError
 
-Rows = dict[str, int]
+RowCounts = dict[str, int]
 """Row counts by service."""
 
 
-async def stored(engine: AsyncEngine, vpd: str) -> Rows:
+async def count_trust_rows(engine: AsyncEngine, vpd: str) -> RowCounts:
     """Return how many rows each service stores for a trust."""
-    return await _in_every_table(engine, vpd, _count)
+    return await _apply_to_tables(engine, vpd, _count_rows)
 
 
-async def forget(engine: AsyncEngine, vpd: str) -> Rows:
+async def purge_trust(engine: AsyncEngine, vpd: str) -> RowCounts:
     """Delete a trust's rows and return the counts. Raises ConfigurationError if the trust is still served."""
     async with engine.connect() as connection:
-        if await connection.scalar(_SERVED, {"vpd": vpd}):
+        if await connection.scalar(_IS_SERVED, {"vpd": vpd}):
             raise ConfigurationError(
                 f"trust {vpd} is still served: take it out of bridge.yaml, and try again when services have taken it up"
             )
-    removed = await _in_every_table(engine, vpd, _remove)
+    removed = await _apply_to_tables(engine, vpd, _delete_rows)
     async with engine.begin() as connection:  # purging confirms that the trust was meant to leave
         await connection.execute(text("DELETE FROM settings.removals WHERE part = :vpd"), {"vpd": vpd})
     return removed
 
 
-async def _in_every_table(
-    engine: AsyncEngine, vpd: str, do: Callable[[AsyncConnection, str, str], Awaitable[int]]
-) -> Rows:
+async def _apply_to_tables(
+    engine: AsyncEngine, vpd: str, action: Callable[[AsyncConnection, str, str], Awaitable[int]]
+) -> RowCounts:
     async with engine.connect() as connection:
         tables = (await connection.execute(_TABLES, {"schemas": list(SERVICES)})).all()
     rows = dict.fromkeys(SERVICES, 0)
     for schema, table in tables:
         async with engine.begin() as connection:
-            rows[schema] += await do(connection, f"{schema}.{table}", vpd)
+            rows[schema] += await action(connection, f"{schema}.{table}", vpd)
     return rows
 
 
-async def _count(connection: AsyncConnection, table: str, vpd: str) -> int:
+async def _count_rows(connection: AsyncConnection, table: str, vpd: str) -> int:
     return int(await connection.scalar(text(f"SELECT count(*) FROM {table} WHERE vpd = :vpd"), {"vpd": vpd}) or 0)
 
 
-async def _remove(connection: AsyncConnection, table: str, vpd: str) -> int:
+async def _delete_rows(connection: AsyncConnection, table: str, vpd: str) -> int:
     """Delete a trust's rows from a table, disabling the trigger that makes an audit table append-only."""
-    kept = await connection.scalar(_KEPT, {"table": table})
-    if kept:
+    is_append_only = await connection.scalar(_HAS_TRIGGERS, {"table": table})
+    if is_append_only:
         await connection.execute(text(f"ALTER TABLE {table} DISABLE TRIGGER USER"))
-    done = await connection.execute(text(f"DELETE FROM {table} WHERE vpd = :vpd"), {"vpd": vpd})
-    if kept:
+    result = await connection.execute(text(f"DELETE FROM {table} WHERE vpd = :vpd"), {"vpd": vpd})
+    if is_append_only:
         await connection.execute(text(f"ALTER TABLE {table} ENABLE TRIGGER USER"))
-    return done.rowcount
+    return result.rowcount
 
 
-async def forget_at(url: str, vpd: str, *, remove: bool) -> Rows:
+async def count_or_purge(url: str, vpd: str, *, remove: bool) -> RowCounts:
     """Count a trust's rows or, with ``remove``, delete them, using an administrator's login."""
     engine = make_engine(url, name="esrbridge-forget", statement_seconds=None)
     try:
-        return await (forget if remove else stored)(engine, vpd)
+        return await (purge_trust if remove else count_trust_rows)(engine, vpd)
     finally:
         await engine.dispose()
 
@@ -76,10 +76,10 @@ SELECT table_schema, table_name FROM information_schema.columns
 WHERE column_name = 'vpd' AND table_schema = ANY(:schemas) ORDER BY 1, 2
 """)
 
-_KEPT: Final = text("""
+_HAS_TRIGGERS: Final = text("""
 SELECT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = CAST(:table AS regclass) AND NOT tgisinternal)
 """)
 
-_SERVED: Final = text("""
+_IS_SERVED: Final = text("""
 SELECT said IS NOT NULL FROM settings.revisions WHERE part = :vpd ORDER BY revision DESC LIMIT 1
 """)

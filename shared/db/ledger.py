@@ -18,7 +18,7 @@ LAST_BLOCK: Final = 2**31 - 1
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class OutcomeChange:
     """A line whose outcome changed."""
 
     file: FileKey
@@ -26,13 +26,13 @@ class Change:
     after: LineFate
 
 
-class Ledger:
+class OutcomeLedger:
     """The ``line_fates`` table of one schema."""
 
     def __init__(self, schema: str) -> None:
         self._create = text(_CREATE.format(schema=schema))
         self._lock = text(_LOCK.format(schema=schema))
-        self._look = text(_LOOK.format(schema=schema))
+        self._lookup = text(_LOOKUP.format(schema=schema))
         self._write = text(_WRITE.format(schema=schema))
         self._read = text(_READ.format(schema=schema))
         self._read_one = text(_READ_ONE.format(schema=schema))
@@ -41,43 +41,43 @@ class Ledger:
         self, connection: AsyncConnection, fates: Iterable[tuple[FileKey, int, Fate]]
     ) -> dict[FileKey, list[LineFate]]:
         """Record outcomes as the owner of the lines; return the stored outcomes of these lines, by file."""
-        wanted: dict[tuple[str, str, int], list[tuple[int, Fate]]] = defaultdict(list)
+        by_block_key: dict[tuple[str, str, int], list[tuple[int, Fate]]] = defaultdict(list)
         for (vpd, file), line, fate in fates:
-            wanted[vpd, file, block_of(line)].append((line, fate))
-        blocks = await self._locked(connection, list(wanted))
-        stands: dict[FileKey, list[LineFate]] = defaultdict(list)
-        for (vpd, file, index), lines in wanted.items():
+            by_block_key[vpd, file, block_of(line)].append((line, fate))
+        blocks = await self._lock_blocks(connection, list(by_block_key))
+        results: dict[FileKey, list[LineFate]] = defaultdict(list)
+        for (vpd, file, index), lines in by_block_key.items():
             block = blocks[vpd, file, index]
-            stands[vpd, file] += [block.decide(line, fate) for line, fate in lines]
+            results[vpd, file] += [block.decide(line, fate) for line, fate in lines]
         await self._save(connection, blocks)
-        return stands
+        return results
 
-    async def adopt(self, connection: AsyncConnection, said: Iterable[tuple[FileKey, LineFate]]) -> list[Change]:
+    async def adopt(self, connection: AsyncConnection, published: Iterable[tuple[FileKey, LineFate]]) -> list[OutcomeChange]:
         """Apply outcomes that the lines' owners published; return those that changed something."""
-        wanted: dict[tuple[str, str, int], list[LineFate]] = defaultdict(list)
-        for (vpd, file), one in said:
-            wanted[vpd, file, block_of(one.line)].append(one)
-        blocks = await self._locked(connection, list(wanted))
-        changes: list[Change] = []
-        for (vpd, file, index), lines in wanted.items():
-            for one in lines:
-                before = blocks[vpd, file, index].adopt(one)
+        by_block_key: dict[tuple[str, str, int], list[LineFate]] = defaultdict(list)
+        for (vpd, file), outcome in published:
+            by_block_key[vpd, file, block_of(outcome.line)].append(outcome)
+        blocks = await self._lock_blocks(connection, list(by_block_key))
+        changes: list[OutcomeChange] = []
+        for (vpd, file, index), lines in by_block_key.items():
+            for outcome in lines:
+                before = blocks[vpd, file, index].adopt(outcome)
                 if before is not None:
-                    changes.append(Change((vpd, file), before.fate, one))
+                    changes.append(OutcomeChange((vpd, file), before.fate, outcome))
         await self._save(connection, blocks)
         return changes
 
-    async def take_over(
-        self, connection: AsyncConnection, said: Iterable[tuple[FileKey, Range]]
+    async def adopt_ranges(
+        self, connection: AsyncConnection, published: Iterable[tuple[FileKey, Range]]
     ) -> dict[FileKey, Counter[Fate]]:
         """Apply published outcome ranges; return the change in each file's counts."""
-        wanted: dict[tuple[str, str, int], list[Range]] = defaultdict(list)
-        for (vpd, file), span in said:
+        by_block_key: dict[tuple[str, str, int], list[Range]] = defaultdict(list)
+        for (vpd, file), span in published:
             for index, part in by_block(span):
-                wanted[vpd, file, index].append(part)
-        blocks = await self._locked(connection, list(wanted))
+                by_block_key[vpd, file, index].append(part)
+        blocks = await self._lock_blocks(connection, list(by_block_key))
         changes: dict[FileKey, Counter[Fate]] = defaultdict(Counter)
-        for (vpd, file, index), spans in wanted.items():
+        for (vpd, file, index), spans in by_block_key.items():
             for span in spans:
                 replaced = blocks[vpd, file, index].adopt_range(span)
                 changes[vpd, file][Fate(span[2])] += replaced.total()
@@ -85,40 +85,40 @@ class Ledger:
         await self._save(connection, blocks)
         return changes
 
-    async def fates(
+    async def get_outcomes(
         self, connection: AsyncConnection, lines: Iterable[tuple[FileKey, int]]
     ) -> dict[tuple[FileKey, int], Fate]:
         """Return the outcomes of lines of any files, omitting lines that have none."""
-        wanted: dict[tuple[str, str, int], list[int]] = defaultdict(list)
+        by_block_key: dict[tuple[str, str, int], list[int]] = defaultdict(list)
         for (vpd, file), line in lines:
-            wanted[vpd, file, block_of(line)].append(line)
-        if not wanted:
+            by_block_key[vpd, file, block_of(line)].append(line)
+        if not by_block_key:
             return {}
-        found: dict[tuple[FileKey, int], Fate] = {}
-        for row in await connection.execute(self._look, _key_columns(list(wanted))):
+        outcomes: dict[tuple[FileKey, int], Fate] = {}
+        for row in await connection.execute(self._lookup, _key_columns(list(by_block_key))):
             block = Block(row.block, row.cells)
-            for line in wanted[row.vpd, row.file, row.block]:
-                found[(row.vpd, row.file), line] = block.fate(line)
-        return found
+            for line in by_block_key[row.vpd, row.file, row.block]:
+                outcomes[(row.vpd, row.file), line] = block.fate(line)
+        return outcomes
 
-    async def blocks(self, connection: AsyncConnection, file: FileKey) -> list[Block]:
+    async def list_blocks(self, connection: AsyncConnection, file: FileKey) -> list[Block]:
         """Return every block of a file that contains an outcome."""
         rows = await connection.execute(self._read, {"vpd": file[0], "file": file[1]})
         return [Block(row.block, bytearray(row.cells)) for row in rows]
 
-    async def block(self, connection: AsyncConnection, file: FileKey, line: int) -> Block | None:
+    async def get_block(self, connection: AsyncConnection, file: FileKey, line: int) -> Block | None:
         """Return the block that contains a line; None if none of its lines has an outcome."""
         if block_of(line) > LAST_BLOCK:
             return None
-        found = await connection.execute(self._read_one, {"vpd": file[0], "file": file[1], "block": block_of(line)})
-        row = found.first()
+        result = await connection.execute(self._read_one, {"vpd": file[0], "file": file[1], "block": block_of(line)})
+        row = result.first()
         return Block(row.block, bytearray(row.cells)) if row else None
 
-    async def count(self, connection: AsyncConnection, file: FileKey) -> Counter[Fate]:
+    async def count_outcomes(self, connection: AsyncConnection, file: FileKey) -> Counter[Fate]:
         """Count a file's lines by outcome."""
-        return Counter(one.fate for block in await self.blocks(connection, file) for one in block.lines())
+        return Counter(outcome.fate for block in await self.list_blocks(connection, file) for outcome in block.lines())
 
-    async def _locked(
+    async def _lock_blocks(
         self, connection: AsyncConnection, keys: Sequence[tuple[str, str, int]]
     ) -> dict[tuple[str, str, int], Block]:
         if not keys:
@@ -157,7 +157,7 @@ _LOCK: Final = (
     "ORDER BY f.vpd, f.file, f.block FOR UPDATE OF f"
 )
 
-_LOOK: Final = (
+_LOOKUP: Final = (
     f"SELECT f.vpd, f.file, f.block, f.cells FROM {_KEYS} CROSS JOIN LATERAL ("
     "SELECT * FROM {schema}.line_fates f WHERE (f.vpd, f.file, f.block) = (t.vpd, t.file, t.block) LIMIT 1) f"
 )

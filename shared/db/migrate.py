@@ -18,21 +18,21 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from shared.db import locks
 from shared.db.engine import make_engine
-from shared.db.releases import HISTORIES, SERVICES, SETTINGS
+from shared.db.releases import MIGRATION_PACKAGES, SERVICES, SETTINGS
 from shared.db.rights import grants
 from shared.db.rights.roles import DEFAULT_ROLES, Roles, claim_roles
 from shared.errors import ConfigurationError, DatabaseBusyError
-from shared.transient import reason, sqlstate
+from shared.transient import classify_error, get_sqlstate
 
-__all__ = ["config_for", "login", "migrate", "migrate_at", "run_environment"]
+__all__ = ["build_alembic_config", "login", "migrate", "migrate_at", "run_environment"]
 
-LOCK_MILLISECONDS: Final = 500
+LOCK_TIMEOUT_MILLISECONDS: Final = 500
 """How long a change waits for a table, blocking others behind it."""
 
-PAUSE: Final = 1.0
+RETRY_DELAY_SECONDS: Final = 1.0
 """The delay before a change is retried, which lets the blocked statements run."""
 
-ATTEMPTS: Final = 400
+MAX_ATTEMPTS: Final = 400
 """About ten minutes of retries."""
 
 _INSUFFICIENT_PRIVILEGE: Final = "42501"
@@ -44,7 +44,7 @@ async def migrate(engine: AsyncEngine, passwords: Mapping[str, str], services: S
     It uses the default roles without checking which database owns them, so it is for copies on a server that is not
     shared; use ``migrate_at`` for an installation. Raises DatabaseBusyError if a table stays locked for too long.
     """
-    async with _turn(engine):
+    async with _hold_migration_lock(engine):
         await _migrate_schemas(engine, DEFAULT_ROLES, passwords, services)
 
 
@@ -57,48 +57,48 @@ async def _migrate_schemas(
     engine: AsyncEngine, roles: Roles, passwords: Mapping[str, str], services: Sequence[str]
 ) -> None:
     for service in services:
-        await _bring(engine, roles, service, passwords[service])
-    await _bring_settings(engine, roles)
+        await _migrate_service(engine, roles, service, passwords[service])
+    await _migrate_settings(engine, roles)
 
 
 @asynccontextmanager
-async def _turn(engine: AsyncEngine) -> AsyncIterator[None]:
+async def _hold_migration_lock(engine: AsyncEngine) -> AsyncIterator[None]:
     """Stop other hosts from migrating. Waiters hold no transaction, because building an index waits for all of them."""
     async with engine.connect() as holder:
         await holder.execution_options(isolation_level="AUTOCOMMIT")
         while True:
             if await locks.try_lock_for_session(holder, locks.MIGRATIONS):
                 break
-            await asyncio.sleep(PAUSE / 4)
+            await asyncio.sleep(RETRY_DELAY_SECONDS / 4)
         try:
             yield
         finally:
             await locks.unlock_for_session(holder, locks.MIGRATIONS)
 
 
-async def _bring(engine: AsyncEngine, roles: Roles, service: str, password: str) -> None:
+async def _migrate_service(engine: AsyncEngine, roles: Roles, service: str, password: str) -> None:
     """Migrate one schema. Each migration, and each table's grants, has its own transaction."""
 
     async def prepare(connection: AsyncConnection) -> None:
         async with connection.begin():
-            await grants.prepare(connection, roles, service, password)
+            await grants.prepare_roles(connection, roles, service, password)
 
     async def upgrade(connection: AsyncConnection) -> None:
         await connection.run_sync(_upgrade, service)
 
-    async def secure(connection: AsyncConnection) -> None:
+    async def grant_missing(connection: AsyncConnection) -> None:
         async with connection.begin():
-            lacking = await grants.missing(connection, roles, service)
-        for statements in lacking:
+            missing_grants = await grants.list_missing_grants(connection, roles, service)
+        for statements in missing_grants:
             async with connection.begin():
                 for statement in statements:
                     await connection.execute(text(statement))
 
-    for step in (prepare, upgrade, secure):
-        await _patiently(engine, service, step)
+    for step in (prepare, upgrade, grant_missing):
+        await _retry_on_lock_timeout(engine, service, step)
 
 
-async def _bring_settings(engine: AsyncEngine, roles: Roles) -> None:
+async def _migrate_settings(engine: AsyncEngine, roles: Roles) -> None:
     """Migrate the schema that all services share."""
 
     async def prepare(connection: AsyncConnection) -> None:
@@ -111,42 +111,42 @@ async def _bring_settings(engine: AsyncEngine, roles: Roles) -> None:
 
     async def share(connection: AsyncConnection) -> None:
         async with connection.begin():
-            for statement in await grants.missing_to_share(connection, roles, SETTINGS, SERVICES):
+            for statement in await grants.list_missing_shared_grants(connection, roles, SETTINGS, SERVICES):
                 await connection.execute(text(statement))
 
     for step in (prepare, upgrade, share):
-        await _patiently(engine, SETTINGS, step)
+        await _retry_on_lock_timeout(engine, SETTINGS, step)
 
 
-async def _patiently(engine: AsyncEngine, schema: str, step: Callable[[AsyncConnection], Awaitable[None]]) -> None:
+async def _retry_on_lock_timeout(engine: AsyncEngine, schema: str, step: Callable[[AsyncConnection], Awaitable[None]]) -> None:
     """Run a step, retrying while it conflicts with other locks. Committed parts are not repeated."""
-    for _ in range(ATTEMPTS):
+    for _ in range(MAX_ATTEMPTS):
         try:
             async with engine.connect() as connection:
-                await _wait_at_most(connection, LOCK_MILLISECONDS)
+                await _set_lock_timeout(connection, LOCK_TIMEOUT_MILLISECONDS)
                 try:
                     await step(connection)
                 except BaseException:
                     await connection.invalidate()  # the next user must not inherit our lock timeout
                     raise
                 await connection.rollback()  # ends the transaction that read the revision
-                await _wait_at_most(connection, 0)
+                await _set_lock_timeout(connection, 0)
         except DBAPIError as error:
-            if reason(error) is not DatabaseBusyError or sqlstate(error) not in _IN_THE_WAY:
+            if classify_error(error) is not DatabaseBusyError or get_sqlstate(error) not in _LOCK_CONFLICTS:
                 raise
         else:
             return
-        await asyncio.sleep(PAUSE)
+        await asyncio.sleep(RETRY_DELAY_SECONDS)
     raise DatabaseBusyError(
         f"a table of '{schema}' is always in use: look for a long transaction in pg_stat_activity, then migrate again"
     )
 
 
-_IN_THE_WAY: Final = frozenset({"40P01", "55P03"})
+_LOCK_CONFLICTS: Final = frozenset({"40P01", "55P03"})
 """The SQLSTATEs of a deadlock and of a lock timeout."""
 
 
-async def _wait_at_most(connection: AsyncConnection, milliseconds: int) -> None:
+async def _set_lock_timeout(connection: AsyncConnection, milliseconds: int) -> None:
     async with connection.begin():
         await connection.execute(text(f"SET lock_timeout = {milliseconds}"))
 
@@ -166,10 +166,10 @@ def run_environment(metadata: MetaData) -> None:
         context.run_migrations()
 
 
-def config_for(schema: str, connection: Connection | None = None) -> Config:
+def build_alembic_config(schema: str, connection: Connection | None = None) -> Config:
     """Return the Alembic configuration of a schema's history."""
     config = Config()
-    package, _, folder = HISTORIES[schema].rpartition(".")
+    package, _, folder = MIGRATION_PACKAGES[schema].rpartition(".")
     config.set_main_option("script_location", f"{package}:{folder}")
     config.set_main_option("path_separator", "os")
     if connection is not None:
@@ -178,7 +178,7 @@ def config_for(schema: str, connection: Connection | None = None) -> Config:
 
 
 def _upgrade(connection: Connection, schema: str) -> None:
-    command.upgrade(config_for(schema, connection), "head")
+    command.upgrade(build_alembic_config(schema, connection), "head")
 
 
 async def migrate_at(
@@ -191,12 +191,12 @@ async def migrate_at(
     """
     engine = make_engine(url, name="esrbridge-migrate", statement_seconds=None)
     try:
-        async with _turn(engine):
+        async with _hold_migration_lock(engine):
             async with engine.begin() as connection:
                 claimed = await claim_roles(connection, roles, take_over=take_over)
             await _migrate_schemas(engine, claimed, passwords, SERVICES)
     except DBAPIError as error:
-        if sqlstate(error) != _INSUFFICIENT_PRIVILEGE:
+        if get_sqlstate(error) != _INSUFFICIENT_PRIVILEGE:
             raise
         raise ConfigurationError(
             "PostgreSQL denied the migration a right. Its login needs CREATEROLE, and must own the database, the "

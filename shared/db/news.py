@@ -6,22 +6,22 @@ from typing import Final
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.accounting import Fate
-from shared.db.facts import Stored
-from shared.db.ledger import Ledger
+from shared.db.facts import StoreResult
+from shared.db.ledger import OutcomeLedger
 from shared.facts import Fact
 from shared.records import Batch, Record
 
-ACTED_ON: Final = frozenset((Fate.APPLIED, Fate.UNCHANGED))
+PROCESSED_OUTCOMES: Final = frozenset((Fate.APPLIED, Fate.UNCHANGED))
 """Outcomes of fully processed lines. Parked and failed lines get another chance when they are repeated."""
 
 
-async def news(
-    connection: AsyncConnection, ledger: Ledger, batch: Batch, stored: Sequence[Stored]
+async def select_changed_facts(
+    connection: AsyncConnection, ledger: OutcomeLedger, batch: Batch, stored: Sequence[StoreResult]
 ) -> list[tuple[Record, Fact]]:
     """Return a batch's facts, except those that repeat a fully processed line."""
-    fates = await ledger.fates(connection, [one.repeats for one in stored if one.repeats])
+    outcomes = await ledger.get_outcomes(connection, [result.repeats for result in stored if result.repeats])
     return [
-        said
-        for said, one in zip(batch.facts, stored, strict=True)
-        if one.repeats is None or fates.get(one.repeats) not in ACTED_ON
+        item
+        for item, result in zip(batch.facts, stored, strict=True)
+        if result.repeats is None or outcomes.get(result.repeats) not in PROCESSED_OUTCOMES
     ]

@@ -13,7 +13,7 @@ def create_index(
 
     It commits the migration's earlier work, and starts over if it was interrupted, so give it a migration of its own.
     """
-    patience = op.get_bind().scalar(sa.text("SHOW lock_timeout"))
+    lock_timeout = op.get_bind().scalar(sa.text("SHOW lock_timeout"))
     with op.get_context().autocommit_block():
         # It waits for older transactions, but blocks nobody meanwhile.
         op.execute("SET lock_timeout = 0")
@@ -28,4 +28,4 @@ def create_index(
             postgresql_where=sa.text(where) if where else None,
             postgresql_concurrently=True,
         )
-        op.execute(f"SET lock_timeout = '{patience}'")
+        op.execute(f"SET lock_timeout = '{lock_timeout}'")

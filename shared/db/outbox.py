@@ -16,7 +16,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from shared.db import tables
 from shared.db.bulk import build_bulk_insert
-from shared.db.engine import LAZILY
+from shared.db.engine import ASYNC_COMMIT
 from shared.errors import BrokerRefusedError, TransientError, UndeliverableError
 from shared.messaging.broker import Broker
 from shared.messaging.message import Message
@@ -26,13 +26,13 @@ SWEEP_AFTER_SECONDS: Final = 5
 
 SWEEP_ROWS: Final = 50
 
-FULL_PAUSE: Final = 60.0
+FULL_QUEUE_DELAY_SECONDS: Final = 60.0
 """The delay before retrying rows that a full queue refused. Each retry duplicates them in the other queues."""
 
-_FIRST: Final = ("", 0)
+_START_CURSOR: Final = ("", 0)
 """Sorts before every row."""
 
-_FULL: Final = "a queue is at its length limit; its consumer has to catch up first"
+_QUEUE_FULL_MESSAGE: Final = "a queue is at its length limit; its consumer has to catch up first"
 
 _ENCODER: Final = msgspec.msgpack.Encoder()
 _DECODER: Final = msgspec.msgpack.Decoder(list[Message])
@@ -45,38 +45,38 @@ class Outbox:
 
     def __init__(self, schema: str, engine: AsyncEngine, broker: Broker) -> None:
         self._engine = engine
-        self._alone = engine.execution_options(isolation_level="AUTOCOMMIT")
+        self._autocommit = engine.execution_options(isolation_level="AUTOCOMMIT")
         self._broker = broker
         self.stuck: dict[str, str] = {}
         """Trusts with undeliverable messages, and the error code."""
-        self._behind = _FIRST
+        self._cursor = _START_CURSOR
         """The row after which the sweep continues, when a full queue refused earlier rows."""
-        self._full = False
-        self._full_until = 0.0
+        self._queue_full = False
+        self._retry_at = 0.0
         table = f"{schema}.outbox"
         self._insert = build_bulk_insert(
             tables.outbox(MetaData(schema=schema)), ("vpd", "messages"), returning=("vpd", "id")
         )
-        these = "(vpd, id) IN (SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:id AS bigint[])))"
+        key_condition = "(vpd, id) IN (SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:id AS bigint[])))"
         # If this commit is lost, the messages are only published again.
-        lazily = f"(SELECT {LAZILY}) AS lazily"
-        self._done = text(
-            f"DELETE FROM {table} USING {lazily} WHERE {these}"
+        async_commit = f"(SELECT {ASYNC_COMMIT}) AS lazily"
+        self._mark_published = text(
+            f"DELETE FROM {table} USING {async_commit} WHERE {key_condition}"
             if broker.durable
-            else f"UPDATE {table} SET published_at = now() FROM {lazily} WHERE {these}"
+            else f"UPDATE {table} SET published_at = now() FROM {async_commit} WHERE {key_condition}"
         )
-        self._left = text(
+        self._select_unpublished = text(
             f"SELECT vpd, id, messages FROM {table} WHERE published_at IS NULL "
             "AND written_at <= now() - make_interval(secs => :age) AND (vpd, id) > (:vpd, :behind) "
             "ORDER BY vpd, id LIMIT :rows FOR UPDATE SKIP LOCKED"
         )
-        self._any_left = text(
+        self._any_unpublished = text(
             f"SELECT EXISTS (SELECT FROM {table} WHERE published_at IS NULL "
             "AND written_at <= now() - make_interval(secs => :age))"
         )
-        self._forget = text(f"DELETE FROM {table} WHERE published_at IS NOT NULL")
+        self._delete_published = text(f"DELETE FROM {table} WHERE published_at IS NOT NULL")
         self._reopen = text(f"UPDATE {table} SET published_at = NULL")
-        self._waiting = text(f"SELECT count(*) FROM {table} WHERE published_at IS NULL")
+        self._count_unpublished = text(f"SELECT count(*) FROM {table} WHERE published_at IS NULL")
         self._age = text(f"SELECT EXTRACT(epoch FROM now() - min(written_at)) FROM {table} WHERE published_at IS NULL")
 
     async def add(self, connection: AsyncConnection, messages: Sequence[Message]) -> list[tuple[str, int]]:
@@ -106,8 +106,8 @@ class Outbox:
         except (TransientError, UndeliverableError) as error:
             log.warning("publishing postponed", code=error.code, messages=len(messages))
             return
-        async with self._alone.connect() as connection:
-            await self._mark(connection, keys)
+        async with self._autocommit.connect() as connection:
+            await self._finish_rows(connection, keys)
 
     async def sweep(self, age: float = SWEEP_AFTER_SECONDS) -> int:
         """Publish rows that were left behind; return how many. Replicas share the work by skipping locked rows.
@@ -115,23 +115,23 @@ class Outbox:
         Raises BrokerRefusedError when a queue is full, once all rows were tried.
         """
         self.stuck.clear()
-        if time.monotonic() < self._full_until:
-            raise BrokerRefusedError(_FULL)
-        async with self._alone.connect() as connection:
-            if not await connection.scalar(self._any_left, {"age": age}):
-                self._full, self._behind = False, _FIRST
+        if time.monotonic() < self._retry_at:
+            raise BrokerRefusedError(_QUEUE_FULL_MESSAGE)
+        async with self._autocommit.connect() as connection:
+            if not await connection.scalar(self._any_unpublished, {"age": age}):
+                self._queue_full, self._cursor = False, _START_CURSOR
                 return 0
         async with self._engine.begin() as connection:
-            said = {"age": age, "rows": SWEEP_ROWS, "vpd": self._behind[0], "behind": self._behind[1]}
-            rows = (await connection.execute(self._left, said)).all()
+            params = {"age": age, "rows": SWEEP_ROWS, "vpd": self._cursor[0], "behind": self._cursor[1]}
+            rows = (await connection.execute(self._select_unpublished, params)).all()
             published = await self._publish_rows(rows) if rows else []
             if published:
-                await self._mark(connection, published)
-        if self._full and len(rows) == SWEEP_ROWS:
-            self._behind = (rows[-1].vpd, rows[-1].id)
-        elif self._full:
-            self._full, self._behind, self._full_until = False, _FIRST, time.monotonic() + FULL_PAUSE
-            raise BrokerRefusedError(_FULL)
+                await self._finish_rows(connection, published)
+        if self._queue_full and len(rows) == SWEEP_ROWS:
+            self._cursor = (rows[-1].vpd, rows[-1].id)
+        elif self._queue_full:
+            self._queue_full, self._cursor, self._retry_at = False, _START_CURSOR, time.monotonic() + FULL_QUEUE_DELAY_SECONDS
+            raise BrokerRefusedError(_QUEUE_FULL_MESSAGE)
         return len(published)
 
     async def reopen(self) -> None:
@@ -139,17 +139,17 @@ class Outbox:
         async with self._engine.begin() as connection:
             await connection.execute(self._reopen)
 
-    async def forget(self) -> None:
+    async def delete_published(self) -> None:
         """For a non-durable broker whose queues are now empty: delete the published rows, which have been consumed."""
         async with self._engine.begin() as connection:
-            await connection.execute(self._forget)
+            await connection.execute(self._delete_published)
 
-    async def waiting(self) -> int:
+    async def count_unpublished(self) -> int:
         """Return how many rows are not published yet."""
         async with self._engine.connect() as connection:
-            return int(await connection.scalar(self._waiting) or 0)
+            return int(await connection.scalar(self._count_unpublished) or 0)
 
-    async def age(self) -> float:
+    async def get_oldest_age(self) -> float:
         """Return the age in seconds of the oldest unpublished row; 0 if there is none."""
         async with self._engine.connect() as connection:
             return float(await connection.scalar(self._age) or 0)
@@ -160,7 +160,7 @@ class Outbox:
             await self._broker.publish([message for row in rows for message in _DECODER.decode(row.messages)])
         except (UndeliverableError, BrokerRefusedError) as error:
             if len(rows) == 1 and isinstance(error, BrokerRefusedError):
-                self._full = True
+                self._queue_full = True
                 return []
             if len(rows) == 1:
                 log.exception("message cannot be delivered", code=error.code, vpd=rows[0].vpd)
@@ -170,5 +170,5 @@ class Outbox:
             return await self._publish_rows(rows[:middle]) + await self._publish_rows(rows[middle:])
         return [(row.vpd, row.id) for row in rows]
 
-    async def _mark(self, connection: AsyncConnection, keys: Sequence[tuple[str, int]]) -> None:
-        await connection.execute(self._done, {"vpd": [vpd for vpd, _ in keys], "id": [number for _, number in keys]})
+    async def _finish_rows(self, connection: AsyncConnection, keys: Sequence[tuple[str, int]]) -> None:
+        await connection.execute(self._mark_published, {"vpd": [vpd for vpd, _ in keys], "id": [number for _, number in keys]})

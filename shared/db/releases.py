@@ -11,27 +11,27 @@ SERVICES: Final = ("ingest", "people", "competency", "outbound", "confirmations"
 SETTINGS: Final = "settings"
 """The schema that all services share."""
 
-HISTORIES: Final = {
+MIGRATION_PACKAGES: Final = {
     **{service: f"services.{service}.migrations" for service in SERVICES},
     SETTINGS: "shared.settings.migrations",
 }
 """The package that contains each schema's migrations."""
 
 
-def newest(schema: str) -> str:
+def get_head_revision(schema: str) -> str:
     """Return a schema's newest revision. Migration files are numbered, and each revision is named after its number."""
-    files = resources.files(HISTORIES[schema]).joinpath("versions").iterdir()
+    files = resources.files(MIGRATION_PACKAGES[schema]).joinpath("versions").iterdir()
     return f"{schema}_{max(file.name[:4] for file in files if file.name.endswith('.py'))}"
 
 
 async def is_current(engine: AsyncEngine) -> bool:
     """Whether all tables are those of this release."""
     async with engine.connect() as connection:
-        for schema in HISTORIES:
+        for schema in MIGRATION_PACKAGES:
             table = f"{schema}.alembic_version"
             if await connection.scalar(text("SELECT to_regclass(:table)"), {"table": table}) is None:
                 return False
-            found = (await connection.scalars(text(f"SELECT version_num FROM {table}"))).all()
-            if found != [newest(schema)]:
+            revisions = (await connection.scalars(text(f"SELECT version_num FROM {table}"))).all()
+            if revisions != [get_head_revision(schema)]:
                 return False
     return True

@@ -10,7 +10,7 @@ from typing import Any, ClassVar, Final
 
 from asyncpg import Connection
 
-FIRST_OF_ITS_OWN: Final = 16_384
+FIRST_USER_OID: Final = 16_384
 """Types from this OID on were created in the database. Lower ones are the same on every server."""
 
 
@@ -21,20 +21,20 @@ class _NoStatement:
     name: str = "known"
 
 
-class Session(Connection):
+class TypeCachingConnection(Connection):
     """A standard asyncpg connection, except that type introspection is cached."""
 
-    known: ClassVar[dict[frozenset[int], Any]] = {}
+    type_cache: ClassVar[dict[frozenset[int], Any]] = {}
 
     async def _introspect_types(
         self,
         typeoids: Iterable[int],
         timeout: float | None,  # noqa: ASYNC109 - the driver's
     ) -> tuple[Any, Any]:
-        wanted = frozenset(typeoids)
-        if wanted in self.known:
-            return self.known[wanted], _NoStatement()
+        oids = frozenset(typeoids)
+        if oids in self.type_cache:
+            return self.type_cache[oids], _NoStatement()
         types, statement = await super()._introspect_types(typeoids, timeout)  # type: ignore[no-untyped-call]
-        if max(wanted) < FIRST_OF_ITS_OWN:
-            self.known[wanted] = types
+        if max(oids) < FIRST_USER_OID:
+            self.type_cache[oids] = types
         return types, statement

@@ -49,7 +49,7 @@ def line_fates(metadata: MetaData) -> Table:
     )
 
 
-FACTS_FILL: Final = 50
+FACTS_FILL_FACTOR: Final = 50
 """The percentage of a page that new facts fill.
 
 A full file updates every fact's version. With room on the page no index has to change, which halves the work. Without
@@ -72,7 +72,7 @@ def facts(metadata: MetaData) -> Table:
         Column("line", Integer, nullable=False),
         Column("data", JSONB, nullable=False),
         Index("facts_by_owner", "vpd", "owner", "entity"),
-        postgresql_with={"fillfactor": FACTS_FILL},
+        postgresql_with={"fillfactor": FACTS_FILL_FACTOR},
     )
 
 

@@ -11,8 +11,8 @@ from shared import events, outcomes
 from shared.accounting import Fate
 from shared.clock import Clock
 from shared.codes import MessageCode
-from shared.db.ledger import FileKey, Ledger
-from shared.db.numbered.told import NUMBERED, Count, FileNumber, Told
+from shared.db.ledger import FileKey, OutcomeLedger
+from shared.db.numbered.told import SEQUENCED_SERVICES, Watermark, FileNumber, EventSequencer
 from shared.db.outbox import Outbox
 from shared.errors import BridgeError, RecordError
 from shared.messaging.broker import Broker
@@ -21,37 +21,37 @@ from shared.messaging.topology import DEAD, EVENTS, OUTCOMES
 from shared.metrics.registry import Metrics
 from shared.tracing.tracer import TRACER
 
-REASON_LENGTH: Final = 500
+MAX_REASON_LENGTH: Final = 500
 
 
-class Unit:
+class UnitOfWork:
     """Collects a transaction's messages and line outcomes, to be written just before it commits."""
 
     def __init__(self, connection: AsyncConnection, timestamp: int) -> None:
         self.connection = connection
         self.timestamp = timestamp
         self.messages: list[Message] = []
-        self.fates: dict[tuple[FileKey, int], Fate] = {}
+        self.outcomes_by_line: dict[tuple[FileKey, int], Fate] = {}
         self.codes: dict[FileKey, dict[int, str]] = {}
         """The error codes of dead-lettered lines."""
         self.files: dict[FileKey, FileNumber] = {}
         """Files whose records were handled. Their event counts are published with the outcomes."""
-        self.told_again: dict[FileKey, list[Count]] = {}
+        self.republished_counts: dict[FileKey, list[Watermark]] = {}
         """The event counts of files whose state has been republished."""
 
-    def settle(self, vpd: str, file: str, line: int, fate: Fate) -> None:
+    def set_outcome(self, vpd: str, file: str, line: int, outcome: Fate) -> None:
         """Set a line's outcome. A message without a source line (``line`` 0) has none."""
         if line:
-            self.fates[(vpd, file), line] = fate
+            self.outcomes_by_line[(vpd, file), line] = outcome
 
-    def settle_record(self, message: Message, fate: Fate) -> None:
+    def set_record_outcome(self, message: Message, outcome: Fate) -> None:
         """Set a record's outcome, once all events that follow from it have been emitted."""
-        self.settle(message.vpd, message.file, message.line, fate)
+        self.set_outcome(message.vpd, message.file, message.line, outcome)
         self.files[message.vpd, message.file] = (message.vpd, message.stream, message.file_no)
 
-    def settles(self, vpd: str, file: str, line: int) -> bool:
+    def has_outcome(self, vpd: str, file: str, line: int) -> bool:
         """Whether this unit of work sets that line's outcome."""
-        return ((vpd, file), line) in self.fates
+        return ((vpd, file), line) in self.outcomes_by_line
 
     def emit(self, event: events.Event, *identity: str | int) -> None:
         """Publish an event once the transaction is committed.
@@ -71,20 +71,20 @@ class Unit:
                 file=cause.file,
                 file_no=cause.file_no,
                 timestamp=self.timestamp,
-                traceparent=TRACER.of_event(event) or (trace_of(event.vpd, cause.file, 0) if cause.file else ""),
+                traceparent=TRACER.for_event(event) or (trace_of(event.vpd, cause.file, 0) if cause.file else ""),
             )
         )
 
     def dead_letter(self, message: Message, queue: str, error: Exception) -> None:
         """Dead-letter a message with its reason, and set its line's outcome accordingly."""
-        self.settle_record(message, Fate.DEAD_LETTERED)
-        self.codes.setdefault((message.vpd, message.file), {})[message.line] = describe(error)[0]
-        self.put_aside(message, queue, error)
+        self.set_record_outcome(message, Fate.DEAD_LETTERED)
+        self.codes.setdefault((message.vpd, message.file), {})[message.line] = describe_error(error)[0]
+        self.publish_dead_letter(message, queue, error)
 
-    def put_aside(self, message: Message, queue: str, error: Exception) -> None:
+    def publish_dead_letter(self, message: Message, queue: str, error: Exception) -> None:
         """Send a message to the dead-letter queue of ``queue`` with its reason. The caller sets the line's outcome."""
-        code, reason = describe(error)
-        letter = Message(
+        code, reason = describe_error(error)
+        dead_letter = Message(
             exchange=DEAD,
             type=message.type,
             address=f"{queue}.dead",
@@ -98,14 +98,14 @@ class Unit:
             timestamp=self.timestamp,
             traceparent=message.traceparent,
             code=code,
-            reason=reason[:REASON_LENGTH],
+            reason=reason[:MAX_REASON_LENGTH],
             queue=queue,
             replay=message.replay,
         )
-        self.messages.append(letter)
+        self.messages.append(dead_letter)
 
 
-def describe(error: Exception) -> tuple[str, str]:
+def describe_error(error: Exception) -> tuple[str, str]:
     """Return an error's code and message.
 
     For an error that is not a ``BridgeError`` only the class is given, because its text may contain personal data.
@@ -117,72 +117,72 @@ def describe(error: Exception) -> tuple[str, str]:
     return MessageCode.UNEXPECTED, f"{MessageCode.UNEXPECTED.meaning} ({type(error).__name__})"
 
 
-class Work:
+class UnitOfWorkFactory:
     """Opens units of work for one service."""
 
     def __init__(self, service: str, engine: AsyncEngine, broker: Broker, clock: Clock) -> None:
         self.service = service
         self.engine = engine
-        self._questions = engine.execution_options(isolation_level="AUTOCOMMIT")
+        self._autocommit = engine.execution_options(isolation_level="AUTOCOMMIT")
         self.clock = clock
         self.metrics = Metrics()
         self.outbox = Outbox(service, engine, broker)
-        self.ledger = Ledger(service)
-        self.told = Told(service) if service in NUMBERED else None
+        self.ledger = OutcomeLedger(service)
+        self.sequencer = EventSequencer(service) if service in SEQUENCED_SERVICES else None
 
     def reading(self) -> AsyncConnection:
         """Open an autocommit connection for queries, which needs a third of the round trips of a transaction."""
-        return self._questions.connect()
+        return self._autocommit.connect()
 
     @asynccontextmanager
-    async def unit(self) -> AsyncIterator[Unit]:
+    async def unit(self) -> AsyncIterator[UnitOfWork]:
         """Open a transaction. On success, write the outcomes and the outbox, commit, then publish."""
         async with self.engine.begin() as connection:
-            unit = Unit(connection, int(self.clock.now().timestamp()))
-            yield unit
-            await self._announce(unit)
-            keys = await self.outbox.add(connection, unit.messages)
-        self._count(unit.messages)
-        await self.outbox.publish(keys, sorted(unit.messages, key=lambda message: message.vpd))
+            uow = UnitOfWork(connection, int(self.clock.now().timestamp()))
+            yield uow
+            await self._add_outcome_messages(uow)
+            keys = await self.outbox.add(connection, uow.messages)
+        self._update_metrics(uow.messages)
+        await self.outbox.publish(keys, sorted(uow.messages, key=lambda message: message.vpd))
 
-    async def give_up(self, message: Message, queue: str, error: Exception) -> None:
+    async def dead_letter(self, message: Message, queue: str, error: Exception) -> None:
         """Dead-letter a message that failed permanently. Consumers call this as their last resort."""
-        async with self.unit() as unit:
-            unit.dead_letter(message, queue, error)
+        async with self.unit() as uow:
+            uow.dead_letter(message, queue, error)
 
-    async def forget(self, vpd: str) -> None:
+    async def prune_counters(self, vpd: str) -> None:
         """Delete a trust's old event counters."""
-        if self.told:
+        if self.sequencer:
             async with self.engine.begin() as connection:
-                await self.told.forget(connection, vpd)
+                await self.sequencer.prune(connection, vpd)
 
-    def _count(self, messages: Sequence[Message]) -> None:
+    def _update_metrics(self, messages: Sequence[Message]) -> None:
         for kind, number in Counter(message.type for message in messages).items():
             self.metrics.messages_emitted.labels(self.service, kind).inc(number)
         for code, number in Counter(message.code for message in messages if message.exchange == DEAD).items():
             self.metrics.dead_letters.labels(self.service, code).inc(number)
 
-    async def _announce(self, unit: Unit) -> None:
-        stands = await self.ledger.decide(
-            unit.connection, [(file, line, fate) for (file, line), fate in unit.fates.items()]
+    async def _add_outcome_messages(self, uow: UnitOfWork) -> None:
+        stored = await self.ledger.decide(
+            uow.connection, [(file, line, outcome) for (file, line), outcome in uow.outcomes_by_line.items()]
         )
-        told = dict(unit.told_again)
-        if self.told:
-            unit.messages, counts = await self.told.number(unit.connection, unit.messages, unit.files)
-            told |= counts
-        for vpd, file in dict.fromkeys([*stands, *unit.told_again]):
+        watermarks = dict(uow.republished_counts)
+        if self.sequencer:
+            uow.messages, counts = await self.sequencer.assign_numbers(uow.connection, uow.messages, uow.files)
+            watermarks |= counts
+        for vpd, file in dict.fromkeys([*stored, *uow.republished_counts]):
             key = (vpd, file)
-            said = outcomes.encode(
-                outcomes.Outcomes.of(vpd, file, stands.get(key, ()), unit.codes.get(key), told.get(key, ()))
+            body = outcomes.encode_outcomes(
+                outcomes.Outcomes.of(vpd, file, stored.get(key, ()), uow.codes.get(key), watermarks.get(key, ()))
             )
-            unit.messages.append(
+            uow.messages.append(
                 Message(
                     exchange=OUTCOMES,
                     type=f"{self.service}.outcomes",
-                    message_id=derived_id(self.service, said.hex()),
+                    message_id=derived_id(self.service, body.hex()),
                     vpd=vpd,
-                    body=said,
+                    body=body,
                     file=file,
-                    timestamp=unit.timestamp,
+                    timestamp=uow.timestamp,
                 )
             )

@@ -51,7 +51,7 @@ __all__ = [
     "write_records",
 ]
 
-_MOVED = {
+_LEGACY_MODULE_ALIASES = {
     "control": control,
     "file_names": file_names,
     "layout": layout,
@@ -62,4 +62,4 @@ _MOVED = {
 }
 """Module aliases that keep imports written for release 0.1.0 working."""
 
-sys.modules.update({f"{__name__}.{name}": module for name, module in _MOVED.items()})
+sys.modules.update({f"{__name__}.{name}": module for name, module in _LEGACY_MODULE_ALIASES.items()})

@@ -15,7 +15,7 @@ from shared.esr.reader import read_records
 from shared.esr.structure import check_structure
 
 #: Any day will do to see whether a name can be spelt.
-_SOME_DAY = date(2026, 3, 2)
+_SAMPLE_DATE = date(2026, 3, 2)
 
 
 def prove_file(profile: Profile, name: str, content: Path | bytes, *, vpd: str) -> None:
@@ -24,19 +24,19 @@ def prove_file(profile: Profile, name: str, content: Path | bytes, *, vpd: str) 
     Raises FileRefusedError with the first file error (``F...``) or record error (``R...``, except warnings). A record
     type that does not belong in this kind of file is an error here. The message contains no value from the file.
     """
-    found = check_structure(content, profile, name=name, vpd=vpd, flow="lms_to_esr", max_faults=1)
-    if found.faults:
-        raise _refusal(found.faults[0])
+    structure = check_structure(content, profile, name=name, vpd=vpd, flow="lms_to_esr", max_faults=1)
+    if structure.faults:
+        raise _refused_error(structure.faults[0])
     for record in read_records(content, profile, name=name):
         if record.ignored:
             text = f"Record type {record.code} does not belong into this kind of file"
-            raise _refusal(Fault(RecordCode.R105, record.line, None, text))
+            raise _refused_error(Fault(RecordCode.R105, record.line, None, text))
         for fault in record.faults:
             if not fault.warning:
-                raise _refusal(fault)
+                raise _refused_error(fault)
 
 
-def _refusal(fault: Fault) -> FileRefusedError:
+def _refused_error(fault: Fault) -> FileRefusedError:
     return FileRefusedError(fault.code, f"Line {fault.line}: {fault.text}." if fault.line else f"{fault.text}.")
 
 
@@ -47,7 +47,7 @@ def check_vpd(profile: Profile, vpd: str) -> None:
     """
     for code in sorted(profile.kinds):
         try:
-            profile.file_name(vpd, code, _SOME_DAY, profile.names.lowest[code])
+            profile.file_name(vpd, code, _SAMPLE_DATE, profile.names.lowest[code])
         except ValueError as error:
             raise ConfigurationError(
                 f"VPD {vpd!r} does not fit profile {profile.name}: {code} files are named {profile.names.form}"

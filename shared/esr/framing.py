@@ -57,7 +57,7 @@ DATA = frozenset(Form) - {Form.HEADER, Form.TRAILER}
 Row = tuple[Form, bytes, bytes, int, int, int]
 
 
-class _Line(NamedTuple):
+class _BufferedLine(NamedTuple):
     """A buffered line. ``text`` is None if the line is too long."""
 
     number: int
@@ -104,37 +104,37 @@ def read_rows(file: Readable, frame: Frame, start: Position = START) -> Iterator
     """
     delimiter, delimiters = frame.delimiter, {code: width - 1 for code, width in frame.widths.items()}
     record, end, number = Form.RECORD, start.offset, start.line
-    whole: Row | None = None  # buffered: a record with the right number of columns (the usual case)
-    parts: list[_Line] = []  # buffered: any other row, with its likely continuation lines
-    for lines, more in read_blocks(file):
-        end += more
+    complete_row: Row | None = None  # buffered: a record with the right number of columns (the usual case)
+    parts: list[_BufferedLine] = []  # buffered: any other row, with its likely continuation lines
+    for lines, dropped_bytes in read_blocks(file):
+        end += dropped_bytes
         for raw in lines:
             number += 1
             end += len(raw) + 1
             line = raw.removesuffix(b"\r")
             code = line.partition(delimiter)[0]
             if delimiters.get(code) == line.count(delimiter) and len(raw) < MAX_LINE_BYTES:
-                if whole is not None:
-                    yield whole
+                if complete_row is not None:
+                    yield complete_row
                 elif parts:
-                    yield from _rows(frame, parts)
+                    yield from _assemble_rows(frame, parts)
                     parts = []
-                whole = (record, code, line, number, number, end)
+                complete_row = (record, code, line, number, number, end)
             elif line.strip() or len(raw) >= MAX_LINE_BYTES:
-                here = _Line(number, code, line, end) if len(raw) < MAX_LINE_BYTES else _Line(number, b"", None, end)
-                if whole is not None:
-                    parts, whole = [_Line(whole[3], whole[1], whole[2], whole[5])], None
-                if parts and _goes_on(frame, parts, here):
-                    parts.append(here)
+                current_line = _BufferedLine(number, code, line, end) if len(raw) < MAX_LINE_BYTES else _BufferedLine(number, b"", None, end)
+                if complete_row is not None:
+                    parts, complete_row = [_BufferedLine(complete_row[3], complete_row[1], complete_row[2], complete_row[5])], None
+                if parts and _is_continuation(frame, parts, current_line):
+                    parts.append(current_line)
                 else:
-                    yield from _rows(frame, parts)
-                    parts = [here]
-    if whole is not None:
-        yield whole
-    yield from _rows(frame, parts)
+                    yield from _assemble_rows(frame, parts)
+                    parts = [current_line]
+    if complete_row is not None:
+        yield complete_row
+    yield from _assemble_rows(frame, parts)
 
 
-def _goes_on(frame: Frame, parts: Sequence[_Line], line: _Line) -> bool:
+def _is_continuation(frame: Frame, parts: Sequence[_BufferedLine], line: _BufferedLine) -> bool:
     """Whether a line appears to continue the previous row."""
     head = parts[0]
     if line.text is None or line.code in frame.starts or not frame.starts_record(head.code):
@@ -144,15 +144,15 @@ def _goes_on(frame: Frame, parts: Sequence[_Line], line: _Line) -> bool:
     typed, width = frame.typed(line.code), frame.widths.get(head.code)
     if width is None or (frame.by_record and not typed):
         return not typed
-    return _columns(frame, parts[:1]) > 1 and (not typed or _columns(frame, parts) < width)
+    return _count_columns(frame, parts[:1]) > 1 and (not typed or _count_columns(frame, parts) < width)
 
 
-def _rows(frame: Frame, parts: Sequence[_Line]) -> Iterator[Row]:
+def _assemble_rows(frame: Frame, parts: Sequence[_BufferedLine]) -> Iterator[Row]:
     """Yield the buffered lines as one row if they belong together, otherwise as separate rows."""
     if not parts:
         return
     width = frame.widths.get(parts[0].code)
-    together = width is None or _columns(frame, parts) == width
+    together = width is None or _count_columns(frame, parts) == width
     rows = [[parts[0]]]
     for line in parts[1:]:
         if together or (frame.by_record and not frame.typed(line.code)):
@@ -160,22 +160,22 @@ def _rows(frame: Frame, parts: Sequence[_Line]) -> Iterator[Row]:
         else:
             rows.append([line])
     for row in rows:
-        whole = b"\n".join(part.text or b"" for part in row)
-        yield _form(frame, row), row[0].code, whole, row[0].number, row[-1].number, row[-1].end
+        body = b"\n".join(part.text or b"" for part in row)
+        yield _classify_row(frame, row), row[0].code, body, row[0].number, row[-1].number, row[-1].end
 
 
-def _form(frame: Frame, row: Sequence[_Line]) -> Form:
+def _classify_row(frame: Frame, row: Sequence[_BufferedLine]) -> Form:
     head = row[0]
     if head.text is None:
         return Form.TOO_LONG
     if head.code in frame.controls:
         return frame.controls[head.code]
     if head.code in frame.widths:
-        if _columns(frame, row) != frame.widths[head.code]:
+        if _count_columns(frame, row) != frame.widths[head.code]:
             return Form.MISCOUNTED
         return Form.RECORD if len(row) == 1 else Form.BROKEN
     return Form.OTHER if frame.typed(head.code) else Form.UNTYPED
 
 
-def _columns(frame: Frame, parts: Sequence[_Line]) -> int:
+def _count_columns(frame: Frame, parts: Sequence[_BufferedLine]) -> int:
     return sum((part.text or b"").count(frame.delimiter) for part in parts) + 1

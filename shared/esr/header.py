@@ -10,7 +10,7 @@ from shared.esr.profile import Profile
 from shared.esr.specification.layout import FileName, Kind
 
 _SHORT_VPD = re.compile(r"[0-9]{1,6}")
-_TIMES = ("created", "previous_run", "current_run", "as_at")
+_TIMESTAMP_COLUMNS = ("created", "previous_run", "current_run", "as_at")
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,40 +44,40 @@ def read_header(
         return None
     values = {column.name: part for column, part in zip(layout.columns, parts, strict=True)}
     names = {name.name.upper(), profile.file_name(name.vpd, kind.code, name.date, name.seq).upper()}
-    for code, column, text in _identity(profile, name, names, values):
+    for code, column, text in _identity_errors(profile, name, names, values):
         faults.add(Fault(code, line, column, text))
-    times = {column: profile.syntax.timestamp_to_iso(values[column]) for column in _TIMES if column in values}
-    bad = [column for column, iso in times.items() if iso is None or (iso == "" and column != "previous_run")]
-    for column in bad:
+    times = {column: profile.syntax.timestamp_to_iso(values[column]) for column in _TIMESTAMP_COLUMNS if column in values}
+    invalid_columns = [column for column, iso in times.items() if iso is None or (iso == "" and column != "previous_run")]
+    for column in invalid_columns:
         faults.add(Fault(FileCode.F002, line, column, f"{column} in the header is not a valid time"))
-    if bad:
+    if invalid_columns:
         return None
-    moments = {column: datetime.fromisoformat(iso) for column, iso in times.items() if iso}
-    as_at = moments.get("as_at")
+    timestamps = {column: datetime.fromisoformat(iso) for column, iso in times.items() if iso}
+    as_at = timestamps.get("as_at")
     return Header(
         file_name=values["file_name"],
-        created=as_at or moments["created"],
+        created=as_at or timestamps["created"],
         vpd=values.get("vpd", name.vpd),
-        previous_run=moments.get("previous_run"),
-        current_run=as_at or moments["current_run"],
+        previous_run=timestamps.get("previous_run"),
+        current_run=as_at or timestamps["current_run"],
         interface_version=values.get("interface_version", ""),
     )
 
 
-def _identity(
+def _identity_errors(
     profile: Profile, name: FileName, names: set[str], values: Mapping[str, str]
 ) -> list[tuple[FileCode, str, str]]:
-    found = []
+    errors = []
     if values["file_name"].upper() not in names:
         text = f"File name in the header differs from the file's name {name.name}"
-        found.append((FileCode.F003, "file_name", text))
+        errors.append((FileCode.F003, "file_name", text))
     vpd = values.get("vpd", name.vpd)
     if vpd != name.vpd:
         shown = f" {vpd}" if _SHORT_VPD.fullmatch(vpd) else ""
         text = f"VPD{shown} in the header differs from VPD {name.vpd} in the file's name"
-        found.append((FileCode.F004, "vpd", text))
+        errors.append((FileCode.F004, "vpd", text))
     versions = profile.interface_versions
     if "interface_version" in values and values["interface_version"] not in versions:
         text = f"Interface version is not supported; expected {' or '.join(versions)}"
-        found.append((FileCode.F009, "interface_version", text))
-    return found
+        errors.append((FileCode.F009, "interface_version", text))
+    return errors

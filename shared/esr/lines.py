@@ -32,8 +32,8 @@ def read_lines(file: Readable, offset: int = 0) -> Iterator[tuple[bytes | None, 
 
     ``offset`` is the current position of ``file``.
     """
-    for lines, more in read_blocks(file):
-        offset += more
+    for lines, dropped_bytes in read_blocks(file):
+        offset += dropped_bytes
         for line in lines:
             offset += len(line) + 1
             yield (line.removesuffix(b"\r") if len(line) < MAX_LINE_BYTES else None), offset
@@ -45,18 +45,18 @@ def read_blocks(file: Readable) -> Iterator[tuple[list[bytes], int]]:
     An overlong line is truncated to ``MAX_LINE_BYTES``, so a line of that length is too long. A last line without a
     line feed comes in its own batch, with the dropped count reduced by one.
     """
-    rest, dropped = b"", 0
+    remainder, dropped = b"", 0
     while block := file.read(READ_BYTES):
-        lines = (rest + block).split(b"\n")
-        rest = lines.pop()
+        lines = (remainder + block).split(b"\n")
+        remainder = lines.pop()
         if lines:
             yield lines, dropped
             dropped = 0
-        if len(rest) > MAX_LINE_BYTES:
-            dropped += len(rest) - MAX_LINE_BYTES
-            rest = rest[:MAX_LINE_BYTES]
-    if rest:
-        yield [rest], dropped - 1
+        if len(remainder) > MAX_LINE_BYTES:
+            dropped += len(remainder) - MAX_LINE_BYTES
+            remainder = remainder[:MAX_LINE_BYTES]
+    if remainder:
+        yield [remainder], dropped - 1
 
 
 class Content:

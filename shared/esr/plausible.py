@@ -4,7 +4,7 @@ from collections.abc import Iterator, MutableSequence, Sequence
 
 from shared.esr.faults import Fault, RecordCode
 from shared.esr.specification.layout import Column
-from shared.saved.addresses import is_address
+from shared.saved.addresses import is_email_address
 
 EARLIEST_BIRTH = "1900"
 
@@ -13,38 +13,38 @@ class Doubts:
     """Plausibility checks for one record layout. ``columns`` pairs each column with its index in the values."""
 
     def __init__(self, columns: Sequence[tuple[int, Column]]) -> None:
-        places = {column.name: place for place, column in columns}
-        self._mail = [(place, column.name) for place, column in columns if column.name.endswith("email")]
-        self._birth = places.get("date_of_birth")
-        self._start = places.get("effective_start")
+        indexes = {column.name: index for index, column in columns}
+        self._email_columns = [(index, column.name) for index, column in columns if column.name.endswith("email")]
+        self._birth_index = indexes.get("date_of_birth")
+        self._start_index = indexes.get("effective_start")
         optional = {column.name for _, column in columns if not column.required}
-        self._first_name = places["first_name"] if "first_name" in optional else None
-        self.any = bool(self._mail) or self._birth is not None or self._first_name is not None
+        self._first_name_index = indexes["first_name"] if "first_name" in optional else None
+        self.any = bool(self._email_columns) or self._birth_index is not None or self._first_name_index is not None
         """Whether the layout has any column to check."""
 
     def about(self, values: Sequence[str]) -> bool:
         """Return whether any value is implausible. Dates are in ISO format."""
-        for place, _ in self._mail:
-            if values[place] and "@" not in values[place]:
+        for index, _ in self._email_columns:
+            if values[index] and "@" not in values[index]:
                 return True
         if self._lacks_first_name(values):
             return True
-        return self._birth is not None and bool(values[self._birth]) and self._born_oddly(values, values[self._birth])
+        return self._birth_index is not None and bool(values[self._birth_index]) and self._is_birth_date_implausible(values, values[self._birth_index])
 
     def explain(self, values: MutableSequence[str], line: int) -> Iterator[Fault]:
         """Yield a warning for each implausible value, and clear invalid e-mail addresses."""
-        for place, name in self._mail:
-            if values[place] and not is_address(values[place]):
-                values[place] = ""
+        for index, name in self._email_columns:
+            if values[index] and not is_email_address(values[index]):
+                values[index] = ""
                 yield Fault(RecordCode.R112, line, name, f"{name} is no address and is left out")
-        if self._birth is not None and values[self._birth] and self._born_oddly(values, values[self._birth]):
+        if self._birth_index is not None and values[self._birth_index] and self._is_birth_date_implausible(values, values[self._birth_index]):
             yield Fault(RecordCode.R113, line, "date_of_birth", "date_of_birth cannot be right")
         if self._lacks_first_name(values):
             yield Fault(RecordCode.R114, line, "first_name", "first_name is empty")
 
     def _lacks_first_name(self, values: Sequence[str]) -> bool:
-        return self._first_name is not None and not values[self._first_name].strip()
+        return self._first_name_index is not None and not values[self._first_name_index].strip()
 
-    def _born_oddly(self, values: Sequence[str], birth: str) -> bool:
-        start = values[self._start] if self._start is not None else ""
+    def _is_birth_date_implausible(self, values: Sequence[str], birth: str) -> bool:
+        start = values[self._start_index] if self._start_index is not None else ""
         return birth < EARLIEST_BIRTH or (bool(start) and birth >= start)

@@ -20,7 +20,7 @@ from shared.esr.specification.layout import Column, FileName, Kind, RecordLayout
 from shared.esr.specification.parts import read_lists, read_records
 from shared.esr.specification.syntax import Syntax, read_syntax
 from shared.esr.specification.yaml_source import Section, parse_yaml
-from shared.kept_text import text_at
+from shared.kept_text import read_snapshot_or_file
 from shared.saved.text import NotTextError
 
 __all__ = ["Column", "FileName", "Kind", "Profile", "RecordLayout", "ValueList", "load_profile"]
@@ -88,23 +88,23 @@ def load_profile(name_or_path: str | Path) -> Profile:
     A string with a slash or ending in ``.yaml`` or ``.yml`` is a path. Raises ConfigurationError naming the mistake and
     its location.
     """
-    place = f"Profile {name_or_path}"
+    location = f"Profile {name_or_path}"
     if isinstance(name_or_path, str) and "/" not in name_or_path and not name_or_path.endswith((".yaml", ".yml")):
-        return _parse_profile(_built_in(name_or_path), place)
+        return _parse_profile(_read_built_in(name_or_path), location)
     try:
-        text = text_at(name_or_path)
+        text = read_snapshot_or_file(name_or_path)
     except (OSError, NotTextError) as error:
-        raise ConfigurationError(f"{place} cannot be read ({type(error).__name__}).") from error
-    return _parse_profile(text, place)
+        raise ConfigurationError(f"{location} cannot be read ({type(error).__name__}).") from error
+    return _parse_profile(text, location)
 
 
 @lru_cache(maxsize=16)
-def _parse_profile(text: str, place: str) -> Profile:
+def _parse_profile(text: str, location: str) -> Profile:
     """Cached by content, so an edited file is parsed again. Several parts of each service load the same profile."""
-    return _build(parse_yaml(text, place))
+    return _build_profile(parse_yaml(text, location))
 
 
-def _built_in(name: str) -> str:
+def _read_built_in(name: str) -> str:
     folder = resources.files("shared.esr.profiles")
     files = {entry.name.removesuffix(".yaml"): entry for entry in folder.iterdir() if entry.name.endswith(".yaml")}
     if name not in files:
@@ -113,7 +113,7 @@ def _built_in(name: str) -> str:
     return files[name].read_text(encoding="utf-8")
 
 
-def _build(source: Section) -> Profile:
+def _build_profile(source: Section) -> Profile:
     source.only(_SETTINGS)
     syntax = read_syntax(source.section("physical"))
     lists, routing = read_lists(source.section("lists")), source.section("routing")

@@ -95,14 +95,14 @@ def read_records(
                 return
             elif form is Form.OTHER:
                 position += 1
-                yield _ignored(profile, kind, row, position)
+                yield _ignored_record(profile, kind, row, position)
             elif form is not Form.HEADER:
                 position += 1
                 if not leave_out_broken:
-                    raise _refusal(frame, row)
+                    raise _refused_error(frame, row)
 
 
-def _ignored(profile: Profile, kind: Kind, row: Row, position: int) -> Record:
+def _ignored_record(profile: Profile, kind: Kind, row: Row, position: int) -> Record:
     """Build a record for a type that is skipped, silently or with the warning R105."""
     _, code, _, line, end_line, end = row
     text = code.decode("ascii")
@@ -112,7 +112,7 @@ def _ignored(profile: Profile, kind: Kind, row: Row, position: int) -> Record:
     return Record(line, position, text, "", {}, faults, end, end_line, ignored=True)
 
 
-def _refusal(frame: Frame, row: Row) -> FileRefusedError:
+def _refused_error(frame: Frame, row: Row) -> FileRefusedError:
     form, code, body, line, _, _ = row
     if form is Form.TOO_LONG:
         return FileRefusedError(FileCode.F012, f"Line {line} is too long for any record")

@@ -17,7 +17,7 @@ FORBIDDEN = "\0\r\n\x80-\x9f\ufffd"
 def row_pattern(layout: RecordLayout, delimiter: str) -> re.Pattern[str]:
     """An expression that matches only rows without any fault, dates apart. Its groups are the kept columns in order."""
     dropped = rf"[^{re.escape(delimiter)}\n]*+"
-    cells = [f"({_kept_cell(column, delimiter)})" if column.kept else dropped for column in layout.columns[1:]]
+    cells = [f"({_cell_pattern(column, delimiter)})" if column.kept else dropped for column in layout.columns[1:]]
     cells.insert(0, re.escape(layout.code))
     return re.compile(re.escape(delimiter).join(cells))
 
@@ -33,23 +33,23 @@ def form_pattern(column: Column) -> re.Pattern[str] | None:
     return None
 
 
-def _kept_cell(column: Column, delimiter: str) -> str:
-    letter = f"[^{re.escape(delimiter)}{FORBIDDEN}]"
+def _cell_pattern(column: Column, delimiter: str) -> str:
+    character = f"[^{re.escape(delimiter)}{FORBIDDEN}]"
     # A required value may start with whitespace but not be blank; such values take the slow path.
-    ahead, least = (r"(?!\s)", 1) if column.required else ("", 0)
+    lookahead, min_length = (r"(?!\s)", 1) if column.required else ("", 0)
     if column.list is None and column.type == "X":
-        return f"{ahead}{letter}{{{least},{column.length}}}+"
+        return f"{lookahead}{character}{{{min_length},{column.length}}}+"
     if column.type in ("D", "T", "DT"):  # the date table does the real validation
-        return f"{ahead}{letter}{{{least},}}+"
-    filled = _filled(column, letter)
-    return f"{ahead}(?:{filled})" if column.required else f"(?:{filled})?"
+        return f"{lookahead}{character}{{{min_length},}}+"
+    filled = _non_empty_pattern(column, character)
+    return f"{lookahead}(?:{filled})" if column.required else f"(?:{filled})?"
 
 
-def _filled(column: Column, letter: str) -> str:
+def _non_empty_pattern(column: Column, character: str) -> str:
     form = form_pattern(column)
-    filled = form.pattern if form is not None else f"{letter}{{1,{column.length}}}"
+    filled = form.pattern if form is not None else f"{character}{{1,{column.length}}}"
     if column.type == "F":
-        filled = f"{letter}{{{column.length}}}"
+        filled = f"{character}{{{column.length}}}"
     if column.list is None:
         return filled
     values = sorted((value for value in column.list.values if re.fullmatch(filled, value)), key=len, reverse=True)

@@ -35,12 +35,12 @@ class RowFormat:
         kept = [(index, column) for index, column in enumerate(layout.columns) if column.kept]
         self._kept = kept
         self._names = tuple(column.name for _, column in kept)
-        self._kept_values = _values_at([index for index, _ in kept])
+        self._kept_values = _items_getter([index for index, _ in kept])
         tables = {index: syntax.table_of(column) for index, column in kept if column.type in ("D", "T", "DT")}
         self._dates = tuple(tables.items())
-        self._kept_dates = tuple((place, tables[index]) for place, (index, _) in enumerate(kept) if index in tables)
-        self._doubts = Doubts([(place, column) for place, (_, column) in enumerate(kept)])
-        self._doubts_of_all = Doubts(kept)
+        self._kept_dates = tuple((value_index, tables[index]) for value_index, (index, _) in enumerate(kept) if index in tables)
+        self._plausibility = Doubts([(value_index, column) for value_index, (_, column) in enumerate(kept)])
+        self._full_row_plausibility = Doubts(kept)
         self._index_of = {column.name: index for index, column in kept}
         self._patterns = {index: pattern for index, column in kept if (pattern := form_pattern(column)) is not None}
 
@@ -57,21 +57,21 @@ class RowFormat:
             match = self._match(row)
         if match is not None:
             values = list(match.groups())
-            for place, table in self._kept_dates:
-                if raw := values[place]:
+            for value_index, table in self._kept_dates:
+                if raw := values[value_index]:
                     iso = table[raw]
                     if iso is None:
                         break
-                    values[place] = iso
+                    values[value_index] = iso
             else:
-                if not (self._doubts.any and self._doubts.about(values)):
+                if not (self._plausibility.any and self._plausibility.about(values)):
                     return dict(compress(zip(self._names, values), values)), ()  # noqa: B905 - of one length, and hot
-        return self._read_closely(row.split(self._delimiter), line)
+        return self._read_by_column(row.split(self._delimiter), line)
 
-    def _read_closely(self, parts: list[str], line: int) -> tuple[dict[str, str], tuple[Fault, ...]]:
+    def _read_by_column(self, parts: list[str], line: int) -> tuple[dict[str, str], tuple[Fault, ...]]:
         if len(parts) != self.width:
             text = f"{self.layout.code} has {len(parts)} columns, {self.width} expected"
-            return self._aligned(parts), (Fault(RecordCode.R111, line, None, text),)
+            return self._recover_fields(parts), (Fault(RecordCode.R111, line, None, text),)
         bad_dates = []
         for index, table in self._dates:
             if parts[index]:
@@ -80,15 +80,15 @@ class RowFormat:
                     bad_dates.append(index)
                 else:
                     parts[index] = iso
-        faults = self._explain(parts, bad_dates, line)
+        faults = self._collect_errors(parts, bad_dates, line)
         if not bad_dates:
-            faults += tuple(self._doubts_of_all.explain(parts, line))
-        return self._filled(self._kept_values(parts)), faults
+            faults += tuple(self._full_row_plausibility.explain(parts, line))
+        return self._non_empty_fields(self._kept_values(parts)), faults
 
-    def _filled(self, values: Sequence[str]) -> dict[str, str]:
+    def _non_empty_fields(self, values: Sequence[str]) -> dict[str, str]:
         return dict(compress(zip(self._names, values, strict=True), values))
 
-    def _aligned(self, parts: Sequence[str]) -> dict[str, str]:
+    def _recover_fields(self, parts: Sequence[str]) -> dict[str, str]:
         """Return the fields of a row with the wrong number of columns that are safe to show an operator.
 
         The missing or extra column could be anywhere, so a value may belong to any neighbouring column. It is retained
@@ -98,19 +98,19 @@ class RowFormat:
         columns = self.layout.columns
         values = [""] * self.width
         for index, _ in self._kept:
-            around = columns[max(1, index - max(0, surplus)) : index + max(0, -surplus) + 1]
-            if index < len(parts) and all(other.kept for other in around):
+            neighbours = columns[max(1, index - max(0, surplus)) : index + max(0, -surplus) + 1]
+            if index < len(parts) and all(other.kept for other in neighbours):
                 values[index] = _FORBIDDEN.sub(REPLACEMENT, parts[index])
         for index, table in self._dates:
             if values[index] and (iso := table[values[index]]) is not None:
                 values[index] = iso
-        return self._filled(self._kept_values(values))
+        return self._non_empty_fields(self._kept_values(values))
 
     def check(self, fields: Mapping[str, str]) -> tuple[Fault, ...]:
         """Validate fields in ISO form as if they had come from a file. Line numbers are 0."""
-        return () if self._is_sound(fields) else self._check_closely(fields)
+        return () if self._is_valid(fields) else self._check_by_column(fields)
 
-    def _is_sound(self, fields: Mapping[str, str]) -> bool:
+    def _is_valid(self, fields: Mapping[str, str]) -> bool:
         if not fields.keys() <= self._index_of.keys():
             return False
         row = self.line(fields)
@@ -120,21 +120,21 @@ class RowFormat:
             return False
         return self._match(row) is not None
 
-    def _check_closely(self, fields: Mapping[str, str]) -> tuple[Fault, ...]:
+    def _check_by_column(self, fields: Mapping[str, str]) -> tuple[Fault, ...]:
         parts = [""] * self.width
         undeclared = []
         for name, value in fields.items():
             if name in self._index_of:
                 parts[self._index_of[name]] = value
             else:
-                undeclared.append(self._undeclared(name))
+                undeclared.append(self._undeclared_field_error(name))
         bad_dates = [index for index, table in self._dates if parts[index] and table.text_of(parts[index]) is None]
         unwritable = [
-            _fault(RecordCode.R106, 0, column, "holds a character that no file can carry")
+            _column_error(RecordCode.R106, 0, column, "holds a character that no file can carry")
             for index, column in self._kept
-            if not self._writable(parts[index])
+            if not self._is_writable(parts[index])
         ]
-        return (*undeclared, *unwritable, *self._explain(parts, bad_dates, 0))
+        return (*undeclared, *unwritable, *self._collect_errors(parts, bad_dates, 0))
 
     def line(self, fields: Mapping[str, str]) -> str:
         """Format a row without its line ending. ``fields`` must have passed ``check`` without errors.
@@ -150,7 +150,7 @@ class RowFormat:
                 parts[index] = table.text_of(parts[index]) or REPLACEMENT
         return self._delimiter.join(parts)
 
-    def _explain(self, parts: list[str], bad_dates: Iterable[int], line: int) -> tuple[Fault, ...]:
+    def _collect_errors(self, parts: list[str], bad_dates: Iterable[int], line: int) -> tuple[Fault, ...]:
         """Return all errors in column order, replacing characters that cannot be stored."""
         faults: list[Fault] = []
         bad = frozenset(bad_dates)
@@ -158,31 +158,31 @@ class RowFormat:
             value = parts[index]
             if not column.kept:
                 if "\n" in value:
-                    faults.append(_fault(RecordCode.R106, line, column, "holds a line break"))
+                    faults.append(_column_error(RecordCode.R106, line, column, "holds a line break"))
             elif _FORBIDDEN.search(value):
-                faults.append(_fault(RecordCode.R106, line, column, "holds a character that is not allowed"))
+                faults.append(_column_error(RecordCode.R106, line, column, "holds a character that is not allowed"))
                 parts[index] = _FORBIDDEN.sub(REPLACEMENT, value)
-                faults.extend(self._explain_form(index, column, value, line, bad))
+                faults.extend(self._format_errors(index, column, value, line, bad))
             elif column.required and not value.strip():
-                faults.append(_fault(RecordCode.R101, line, column, "is mandatory"))
+                faults.append(_column_error(RecordCode.R101, line, column, "is mandatory"))
             elif value:
-                faults.extend(self._explain_form(index, column, value, line, bad))
+                faults.extend(self._format_errors(index, column, value, line, bad))
         return tuple(faults)
 
-    def _explain_form(
+    def _format_errors(
         self, index: int, column: Column, value: str, line: int, bad_dates: frozenset[int]
     ) -> Iterable[Fault]:
         if index in bad_dates:
-            yield _fault(RecordCode.R103, line, column, "is not a valid date")
+            yield _column_error(RecordCode.R103, line, column, "is not a valid date")
         if column.type in ("X", "F") and len(value) > column.length:
-            yield _fault(RecordCode.R102, line, column, f"is longer than {column.length}")
+            yield _column_error(RecordCode.R102, line, column, f"is longer than {column.length}")
         elif index in self._patterns and not self._patterns[index].fullmatch(value):
-            yield _fault(RecordCode.R107, line, column, f"is not of the form {column.form}")
+            yield _column_error(RecordCode.R107, line, column, f"is not of the form {column.form}")
         if column.list is not None and value not in column.list.values:
             code = RecordCode.R104 if column.list.closed else RecordCode.R109
-            yield _fault(code, line, column, f"value is not in the list {column.list.name}")
+            yield _column_error(code, line, column, f"value is not in the list {column.list.name}")
 
-    def _writable(self, value: str) -> bool:
+    def _is_writable(self, value: str) -> bool:
         if self._delimiter in value:
             return False
         try:
@@ -191,19 +191,19 @@ class RowFormat:
             return REPLACEMENT in value  # reported once, as forbidden, by _collect_errors
         return True
 
-    def _undeclared(self, name: str) -> Fault:
+    def _undeclared_field_error(self, name: str) -> Fault:
         # The name came with an edited record, so it is only repeated when it has the shape of a field name.
         shown = name if _FIELD_NAME.fullmatch(name) else None
-        near = get_close_matches(name.lower(), list(self._index_of), 1)
-        said = f"{shown or 'A field'} is not a field of {self.layout.code} records"
-        return Fault(RecordCode.R108, 0, shown, said + (f" ({near[0]} is one)" if near else ""))
+        suggestions = get_close_matches(name.lower(), list(self._index_of), 1)
+        message = f"{shown or 'A field'} is not a field of {self.layout.code} records"
+        return Fault(RecordCode.R108, 0, shown, message + (f" ({suggestions[0]} is one)" if suggestions else ""))
 
 
-def _fault(code: RecordCode, line: int, column: Column, text: str) -> Fault:
+def _column_error(code: RecordCode, line: int, column: Column, text: str) -> Fault:
     return Fault(code, line, column.name, f"{column.name} {text}")
 
 
-def _values_at(indexes: Sequence[int]) -> Callable[[list[str]], Sequence[str]]:
+def _items_getter(indexes: Sequence[int]) -> Callable[[list[str]], Sequence[str]]:
     """Return a fast getter that always gives a sequence; ``itemgetter`` gives a bare item for one index."""
     if not indexes:
         return lambda parts: ()

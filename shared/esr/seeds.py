@@ -24,6 +24,6 @@ def kind_of(profile: Profile, code: str, content: Path | bytes) -> Kind:
     with open_content(content) as file:
         lines = (line for line, _ in read_lines(file) if line is None or line.strip())
         first = next(lines, b"")
-        more = next(lines, b"") != b""
+        has_second_line = next(lines, b"") != b""
     long_header = first is not None and first.count(profile.delimiter.encode("ascii")) == delimiters
-    return seed if more or long_header else kind
+    return seed if has_second_line or long_header else kind

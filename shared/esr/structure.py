@@ -68,8 +68,8 @@ def check_structure(
             while source.read(READ_BYTES):
                 pass
         else:
-            _check_addressee(file_name, kind, vpd, flow, faults)
-            scan = _Scan(profile, file_name, kind, faults)
+            _check_vpd_and_flow(file_name, kind, vpd, flow, faults)
+            scan = _StructureScanner(profile, file_name, kind, faults)
             scan.run(source)
         return Structure(
             name=file_name,
@@ -92,7 +92,7 @@ def _parse_name(profile: Profile, name: str, faults: FaultList) -> FileName | No
         return None
 
 
-def _check_addressee(name: FileName, kind: Kind, vpd: str | None, flow: Flow | None, faults: FaultList) -> None:
+def _check_vpd_and_flow(name: FileName, kind: Kind, vpd: str | None, flow: Flow | None, faults: FaultList) -> None:
     if vpd is not None and name.vpd != vpd:
         text = f"VPD {name.vpd} is not configured for this connection; expected {vpd}"
         faults.add(Fault(FileCode.F004, 0, None, text))
@@ -104,7 +104,7 @@ def _check_addressee(name: FileName, kind: Kind, vpd: str | None, flow: Flow | N
 _DIRECTIONS = {"esr_to_lms": "from ESR to the LMS", "lms_to_esr": "from the LMS to ESR"}
 
 
-class _Scan:
+class _StructureScanner:
     """Scans one file's rows, expecting a header, records and an optional final trailer."""
 
     def __init__(self, profile: Profile, name: FileName, kind: Kind, faults: FaultList) -> None:
@@ -132,64 +132,64 @@ class _Scan:
         counts, ordinary = self._counts, Form.RECORD
         for row in read_rows(source, self._frame):
             if row[0] is not ordinary or not self._started or self._trailer_line:
-                self._take(row)
+                self._handle_row(row)
             else:
                 code = row[1]
                 counts[code] = counts.get(code, 0) + 1
         self._finish()
 
-    def _take(self, row: Row) -> None:
+    def _handle_row(self, row: Row) -> None:
         """Handle any row that is not an ordinary record between header and trailer."""
         form, _, body, line, _, _ = row
         first, self._started = not self._started, True
         if form is Form.HEADER:
-            self._take_header(line, body, first=first)
+            self._handle_header(line, body, first=first)
         elif form is Form.TOO_LONG:
-            self._add(FileCode.F012, line, f"Line {line} is too long for any record")
+            self._add_error(FileCode.F012, line, f"Line {line} is too long for any record")
             self._uncounted += 1
         else:
             if first:
-                self._add(FileCode.F002, line, "The file does not begin with a header")
+                self._add_error(FileCode.F002, line, "The file does not begin with a header")
             if form is Form.TRAILER and not self._trailer_line:
-                self._take_trailer(line, body)
+                self._handle_trailer(line, body)
             else:
-                self._take_data(row)
+                self._handle_data_row(row)
 
-    def _take_header(self, line: int, body: bytes, *, first: bool) -> None:
+    def _handle_header(self, line: int, body: bytes, *, first: bool) -> None:
         if first:
             self.header = read_header(self._profile, self._name, self._kind, body, line, self._faults)
         else:
-            self._add(FileCode.F002, line, f"Line {line} is a second header")
+            self._add_error(FileCode.F002, line, f"Line {line} is a second header")
 
-    def _take_trailer(self, line: int, body: bytes) -> None:
+    def _handle_trailer(self, line: int, body: bytes) -> None:
         self._trailer_line = line
         parts = body.decode(self._profile.encoding, "replace").split(self._profile.delimiter)
         if len(parts) != 2 or not _COUNT.fullmatch(parts[1]):
-            self._add(FileCode.F005, line, "Trailer is not readable")
+            self._add_error(FileCode.F005, line, "Trailer is not readable")
             return
         self._trailer_count = int(parts[1])
 
-    def _take_data(self, row: Row) -> None:
+    def _handle_data_row(self, row: Row) -> None:
         form, code, body, line, _, _ = row
         if self._trailer_line:
-            self._add(FileCode.F005, line, f"Line {line} stands after the trailer")
+            self._add_error(FileCode.F005, line, f"Line {line} stands after the trailer")
         if form is Form.UNTYPED:
-            self._add(FileCode.F010, line, f"Line {line} does not begin with a record type")
+            self._add_error(FileCode.F010, line, f"Line {line} does not begin with a record type")
             self._uncounted += 1
             return
         if form is Form.MISCOUNTED and not self._frame.by_record:
-            self._add(FileCode.F010, line, miscounted(self._frame, code, body, line))
+            self._add_error(FileCode.F010, line, miscounted(self._frame, code, body, line))
         self._counts[code] = self._counts.get(code, 0) + 1
 
     def _finish(self) -> None:
         if not self._started:
-            self._add(FileCode.F013, 0, "The file is empty")
+            self._add_error(FileCode.F013, 0, "The file is empty")
         elif self._kind.trailer is None:
             if self.data_records:
                 text = f"A {self._kind.code} file is a single header line, but {self.data_records} lines follow"
-                self._add(FileCode.F005, 0, text)
+                self._add_error(FileCode.F005, 0, text)
         elif not self._trailer_line:
-            self._add(FileCode.F005, 0, f"Trailer is missing after {self.data_records} records")
+            self._add_error(FileCode.F005, 0, f"Trailer is missing after {self.data_records} records")
         elif self._trailer_count is not None and self._profile.trailer_count != "ignore":
             self._check_count(self._trailer_count)
 
@@ -198,9 +198,9 @@ class _Scan:
         expected = records if self._profile.trailer_count == "data_records" else records + 2
         if count != expected:
             text = f"Trailer counts {count}, but the file has {expected}"
-            self._add(FileCode.F005, self._trailer_line, text, "record_count")
+            self._add_error(FileCode.F005, self._trailer_line, text, "record_count")
 
-    def _add(self, code: FileCode, line: int, text: str, column: str | None = None) -> None:
+    def _add_error(self, code: FileCode, line: int, text: str, column: str | None = None) -> None:
         self._faults.add(Fault(code, line, column, text))
 
 

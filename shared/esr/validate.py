@@ -11,7 +11,7 @@ from shared.esr.profile import Profile
 from shared.esr.reader import Record, read_records
 from shared.esr.structure import Structure, check_structure
 
-_PROGRESS_EVERY = 10_000
+_PROGRESS_INTERVAL_RECORDS = 10_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,13 +46,13 @@ def validate_file(
     ``progress`` is called periodically with the bytes done and the total. Invalid content never raises; OSError
     propagates.
     """
-    work = 2 * path.stat().st_size
+    total_bytes = 2 * path.stat().st_size
 
-    def tell(done: int) -> None:
+    def report_progress(done: int) -> None:
         if progress is not None:
-            progress(done, max(done, work))
+            progress(done, max(done, total_bytes))
 
-    structure = check_structure(path, profile, vpd=vpd, on_fault=on_fault, on_read=tell)
+    structure = check_structure(path, profile, vpd=vpd, on_fault=on_fault, on_read=report_progress)
     counts, verdicts = Counter(structure.fault_counts), Counter[str]()
     if structure.name is not None:
         for record in read_records(path, profile, leave_out_broken=True):
@@ -60,10 +60,10 @@ def validate_file(
                 counts[fault.code] += 1
                 if on_fault is not None:
                     on_fault(fault)
-            verdicts[_verdict(record)] += 1
-            if record.position % _PROGRESS_EVERY == 0:
-                tell(structure.size + record.end_offset)
-    tell(2 * structure.size)
+            verdicts[_classify_record(record)] += 1
+            if record.position % _PROGRESS_INTERVAL_RECORDS == 0:
+                report_progress(structure.size + record.end_offset)
+    report_progress(2 * structure.size)
     return Validation(
         status="refused" if structure.faults else "faults" if verdicts["faulty"] else "valid",
         structure=structure,
@@ -74,7 +74,7 @@ def validate_file(
     )
 
 
-def _verdict(record: Record) -> str:
+def _classify_record(record: Record) -> str:
     if record.ignored:
         return "ignored"
     if not record.sound:

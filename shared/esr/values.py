@@ -5,7 +5,7 @@ from collections.abc import Iterable, MutableMapping, Sequence
 from datetime import date, datetime, time
 
 # Bounds a cache's memory for any input; it fits 90 years of dates, more than a real file has.
-_TABLE_LIMIT = 32_768
+_MAX_CACHE_ENTRIES = 32_768
 _TOKEN = re.compile(r"YYYY|MM|DD|HH|SS")
 _ISO_ORDER = ("YYYY", "MM", "DD", "HH", "MI", "SS")
 _ISO_DATE_LENGTH = 10
@@ -23,13 +23,13 @@ class TimeFormat:
     def __init__(self, pattern: str) -> None:
         tokens = []
         expression, template, last = "", "", 0
-        begins: dict[str, int] = {}
+        offsets: dict[str, int] = {}
         for match in _TOKEN.finditer(pattern):
             token = "MI" if match[0] == "MM" and "HH" in tokens else match[0]
             tokens.append(token)
             literal = pattern[last : match.start()]
             width = len(match[0])
-            begins[token] = last
+            offsets[token] = last
             expression += f"{re.escape(literal)}(?P<{token}>[0-9]{{{width}}})"
             template += f"{_escape_braces(literal)}{{{token}:0{width}d}}"
             last = match.end()
@@ -37,7 +37,7 @@ class TimeFormat:
             raise ValueError(f"{pattern!r} is not made of YYYY, MM, DD (and HH, MM, SS), each once")
         self.pattern = pattern
         self.has_time = "HH" in tokens
-        self.cuts = (begins["HH"], begins["SS"]) if tokens[3:] == ["HH", "MI", "SS"] else None
+        self.cuts = (offsets["HH"], offsets["SS"]) if tokens[3:] == ["HH", "MI", "SS"] else None
         """Offsets of the hour and the second, including their separators; None unless the order is HH, MM, SS."""
         self._expression = re.compile(expression + re.escape(pattern[last:]))
         self._template = template + _escape_braces(pattern[last:])
@@ -51,23 +51,23 @@ class TimeFormat:
             return None
         iso = self._iso.format(*match.group(*self._iso_order))
         try:
-            moment = datetime.fromisoformat(iso)
+            parsed = datetime.fromisoformat(iso)
         except ValueError:
             return None
-        return iso if moment.isoformat().startswith(iso) else None  # no 24:00, which a later Python reads as tomorrow
+        return iso if parsed.isoformat().startswith(iso) else None  # no 24:00, which a later Python reads as tomorrow
 
     def from_iso(self, iso: str) -> str | None:
         """The text for a file; None if ``iso`` is not a strict ISO value of this format's kind."""
         if len(iso) != (_ISO_TIMESTAMP_LENGTH if self.has_time else _ISO_DATE_LENGTH):
             return None
         try:
-            moment = datetime.fromisoformat(iso)
+            parsed = datetime.fromisoformat(iso)
         except ValueError:
             return None
         # fromisoformat is lenient (2026-W10-2); only the one spelling the reader gives is accepted.
-        if moment.tzinfo is not None or not moment.isoformat().startswith(iso):
+        if parsed.tzinfo is not None or not parsed.isoformat().startswith(iso):
             return None
-        return self.write(moment)
+        return self.write(parsed)
 
     def write(self, moment: datetime | date) -> str:
         """A date or a naive local datetime as text; fractions of a second are cut off."""
@@ -79,8 +79,8 @@ class TimeFormat:
         )
 
 
-def _remember(table: MutableMapping[str, str] | MutableMapping[str, str | None], key: str, value: str) -> None:
-    if len(table) >= _TABLE_LIMIT:
+def _cache_put(table: MutableMapping[str, str] | MutableMapping[str, str | None], key: str, value: str) -> None:
+    if len(table) >= _MAX_CACHE_ENTRIES:
         table.clear()
     table[key] = value
 
@@ -117,33 +117,33 @@ class IsoTable(dict[str, str | None]):
 
     def _look_up(self, text: str) -> str | None:
         if text in self._empties:
-            _remember(self, text, "")
+            _cache_put(self, text, "")
             return ""
         for time_format in self._formats:
             iso = time_format.to_iso(text)
             if iso is not None:
-                self._keep(time_format, text, iso)
+                self._cache_result(time_format, text, iso)
                 return iso
         return None  # not cached: invalid values are unbounded
 
-    def _keep(self, time_format: TimeFormat, text: str, iso: str) -> None:
+    def _cache_result(self, time_format: TimeFormat, text: str, iso: str) -> None:
         if not time_format.has_time:
-            _remember(self, text, iso)
+            _cache_put(self, text, iso)
         elif time_format.cuts == self._cuts:
             minute, second = self._cuts
-            _remember(self._days, text[:minute], iso[:_ISO_DATE_LENGTH])
+            _cache_put(self._days, text[:minute], iso[:_ISO_DATE_LENGTH])
             self._minutes[text[minute:second]] = iso[_ISO_DATE_LENGTH:_ISO_MINUTE_LENGTH]
             self._seconds[text[second:]] = iso[_ISO_MINUTE_LENGTH:]
 
     def text_of(self, iso: str) -> str | None:
         """The text for a file that reads back as ``iso``; None if there is none."""
-        known = self._texts.get(iso)
-        if known is not None:
-            return known
+        cached = self._texts.get(iso)
+        if cached is not None:
+            return cached
         for time_format in self._formats:
             text = time_format.from_iso(iso)
             if text is not None and self[text] == iso:
-                _remember(self._texts, iso, text)
+                _cache_put(self._texts, iso, text)
                 return text
         return None
 

@@ -76,30 +76,30 @@ def write_records(
         raise ValueError(f"interface version {version} is not in profile {profile.name}")
     if profile.kinds[kind].mode == "request" and seq != REQUEST_NUMBER:
         raise ValueError(f"a {kind} file always has the number {REQUEST_NUMBER}")
-    stamp = profile.syntax.timestamps.write
+    format_timestamp = profile.syntax.timestamps.write
     header = {
         "file_name": profile.file_name(vpd, kind, date, seq),
-        "created": stamp(created),
+        "created": format_timestamp(created),
         "vpd": vpd,
-        "previous_run": profile.syntax.null_timestamp if previous_run is None else stamp(previous_run),
-        "current_run": stamp(current_run),
+        "previous_run": profile.syntax.null_timestamp if previous_run is None else format_timestamp(previous_run),
+        "current_run": format_timestamp(current_run),
         "interface_version": version,
-        "as_at": stamp(current_run),
+        "as_at": format_timestamp(current_run),
     }
     end = profile.syntax.line_ending
 
-    def put(line: str) -> None:
+    def write_line(line: str) -> None:
         target.write((line + end).encode(profile.encoding))
 
-    put(_control_line(profile, profile.kinds[kind].header, header))
+    write_line(_control_line(profile, profile.kinds[kind].header, header))
     count = 0
     for code, fields in records:
         count += 1
-        put(_record_line(profile, kind, code, fields, count))
+        write_line(_record_line(profile, kind, code, fields, count))
     trailer = profile.kinds[kind].trailer
     if trailer is not None:
         counted = count + 2 if profile.trailer_count == "all_lines" else count
-        put(_control_line(profile, trailer, {"record_count": str(counted)}))
+        write_line(_control_line(profile, trailer, {"record_count": str(counted)}))
     return count
 
 

@@ -65,7 +65,7 @@ from shared.events.people import (
 )
 from shared.events.terms import Event
 
-_PUBLISHED: Final = {
+_EVENTS_BY_SERVICE: Final = {
     "ingest": (
         FileReceived,
         FileRepeated,
@@ -129,7 +129,7 @@ _PUBLISHED: Final = {
 
 
 TYPES: Final[dict[str, type[Event]]] = {
-    f"{service}.{event.__name__}": event for service, events in _PUBLISHED.items() for event in events
+    f"{service}.{event.__name__}": event for service, events in _EVENTS_BY_SERVICE.items() for event in events
 }
 """Every event type by its name on the broker."""
 

@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
-LENGTHS: Final[Mapping[str, int]] = {
+MAX_FIELD_LENGTHS: Final[Mapping[str, int]] = {
     "idnumber": 255,
     "username": 100,
     "first_name": 100,
@@ -13,7 +13,7 @@ LENGTHS: Final[Mapping[str, int]] = {
     "email": 100,
 }
 
-PROTECTED: Final = frozenset({"admin", "guest"})
+PROTECTED_USERNAMES: Final = frozenset({"admin", "guest"})
 """Usernames of accounts that belong to the site itself."""
 
 _ATOM = r"[A-Za-z0-9!#$%&'*+/=?^_`{|}~-]+"

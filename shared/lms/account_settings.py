@@ -35,7 +35,7 @@ Source = Literal[
 ]
 """The person attributes that can fill a profile field. ``manager`` is the idnumber of the manager's account."""
 
-_DATES = frozenset({"birth_date", "hire_date", "termination_date"})
+_DATE_SOURCES = frozenset({"birth_date", "hire_date", "termination_date"})
 
 
 class FieldMapping(Section):
@@ -55,8 +55,8 @@ class FieldMapping(Section):
     """Whether it is sent for applicants too, or only once they are staff."""
 
     @model_validator(mode="after")
-    def _fits(self) -> Self:
-        if self.kind == "date" and self.source not in _DATES:
+    def _validate_kind(self) -> Self:
+        if self.kind == "date" and self.source not in _DATE_SOURCES:
             raise ValueError(f"'{self.source}' is not a date")
         if self.kind == "menu" and not self.options:
             raise ValueError("a menu needs its 'options'")
@@ -77,7 +77,7 @@ class LinkSettings(Section):
     """Empty: the account's idnumber is the employee number."""
 
     @model_validator(mode="after")
-    def _names_its_fields(self) -> Self:
+    def _validate_required_fields(self) -> Self:
         if self.by == "ni_number" and not (self.ni_number_field and self.birth_date_field):
             raise ValueError("linking by ni_number needs 'ni_number_field' and 'birth_date_field'")
         return self

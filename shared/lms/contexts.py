@@ -9,7 +9,7 @@ import httpx2
 
 from shared.clock import Clock
 from shared.lms.account_settings import FieldMapping, LinkSettings
-from shared.lms.driver_state import Storage
+from shared.lms.driver_state import DriverStateStorage
 from shared.lms.reader_port import ReaderStore
 from shared.lms.settings import Routing, SiteSettings
 from shared.lms.writer_port import Account
@@ -20,14 +20,14 @@ OpenSecret = Callable[[Path | None], Callable[[], str]]
 """Turns a secret file into a function that reads it on each call, so that a rotated secret needs no restart."""
 
 
-class Records(Protocol):
+class WriterRecords(Protocol):
     """The storage that ``outbound`` provides for the writers of one trust."""
 
-    async def held(self, idnumber: str) -> Account | None:
+    async def get_account(self, idnumber: str) -> Account | None:
         """Return the account with an idnumber as the LMS last accepted it, or None."""
         ...
 
-    def notebook(self, driver: str) -> Storage:
+    def driver_storage(self, driver: str) -> DriverStateStorage:
         """Return the storage for a driver's state that must outlive the process."""
         ...
 
@@ -44,7 +44,7 @@ class WriterContext(Generic[SettingsT]):
     folder: Path
     """The trust's local folder."""
     clock: Clock
-    records: Records
+    records: WriterRecords
     open_secret: OpenSecret
     """Raises ConfigurationError at once if the file cannot be read."""
     transport: httpx2.AsyncBaseTransport | None

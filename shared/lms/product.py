@@ -43,7 +43,7 @@ class Capability(Flag):
     """A person uploads its completions, so the bridge checks later that they arrived."""
 
 
-class Reads(Flag):
+class FeedContent(Flag):
     """The data that a reader fetches from the LMS. One reader fetches completions or statuses, not both."""
 
     COMPLETIONS = auto()
@@ -102,7 +102,7 @@ class Feed(ABC, Generic[SettingsT]):
 
     name: str
     """The label of its background job in metrics and health reports."""
-    reads: Reads
+    reads: FeedContent
     file_prefix: str = ""
     """The start of the names under which its completions or statuses are archived: ``api-<product>-``."""
 

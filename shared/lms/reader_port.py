@@ -52,7 +52,7 @@ class Changes:
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class Row:
+class ReportRow:
     """A completion as a report shows it. ``shown`` is its time as printed, in any language and time zone."""
 
     user: str
@@ -61,7 +61,7 @@ class Row:
 
 
 @dataclass(frozen=True, slots=True)
-class ReadSoFar:
+class ReportProgress:
     """The epoch second up to which a report has been read, and when it was last read in full."""
 
     high: int
@@ -79,19 +79,19 @@ class ReaderStore(Protocol):
         """Store all of the changes or, on an error, none."""
         ...
 
-    async def load_report_progress(self, report: int) -> ReadSoFar | None:
+    async def load_report_progress(self, report: int) -> ReportProgress | None:
         """Return how far a report has been read, or None if it never was."""
         ...
 
-    async def save_report_progress(self, report: int, progress: ReadSoFar) -> None:
+    async def save_report_progress(self, report: int, progress: ReportProgress) -> None:
         """Store how far a report has been read."""
         ...
 
-    async def find_unseen_rows(self, rows: Sequence[Row]) -> list[Row]:
+    async def find_unseen_rows(self, rows: Sequence[ReportRow]) -> list[ReportRow]:
         """Return the rows that have not been saved before, sorted."""
         ...
 
-    async def save_report_rows(self, completions: Mapping[Row, ReadCompletion]) -> None:
+    async def save_report_rows(self, completions: Mapping[ReportRow, ReadCompletion]) -> None:
         """Mark rows as seen and store their completions, in one transaction.
 
         A completion that was stored before, when the report printed its time differently, is not stored again.

@@ -16,7 +16,7 @@ MAX_RETRY_AFTER_SECONDS: Final = 3600.0
 
 TOO_LARGE: Final = "request-too-large"
 
-_REFUSALS: Final = {
+_FINDINGS_BY_STATUS: Final = {
     401: Finding(
         "unauthorised",
         "The LMS refuses the credentials (HTTP 401). Check them, and that a gateway in front of it passes the "
@@ -48,7 +48,7 @@ def check_status(response: httpx2.Response) -> Finding | None:
         raise LmsUnavailableError(message, retry_after_seconds=retry_after)
     if status in (HTTPStatus.MOVED_PERMANENTLY, HTTPStatus.PERMANENT_REDIRECT):
         return describe_redirect(response)
-    return _REFUSALS.get(status)
+    return _FINDINGS_BY_STATUS.get(status)
 
 
 def raise_for_refusal(response: httpx2.Response) -> None:
@@ -66,10 +66,10 @@ def describe_redirect(response: httpx2.Response) -> Finding:
         target = httpx2.URL(response.headers.get("location", ""))
     except httpx2.InvalidURL:
         target = httpx2.URL()
-    where = f"{target.scheme or 'https'}://{target.netloc.decode()[:255]}" if target.host else "another address"
+    origin = f"{target.scheme or 'https'}://{target.netloc.decode()[:255]}" if target.host else "another address"
     return Finding(
         "address-wrong",
-        f"The LMS redirects to {where} (HTTP {response.status_code}). Set lms.url to its final address, or exempt its "
+        f"The LMS redirects to {origin} (HTTP {response.status_code}). Set lms.url to its final address, or exempt its "
         "API from the sign-in page in front of it.",
     )
 
@@ -99,7 +99,7 @@ def create_connection_error(what: str, error: Exception) -> LmsUnavailableError:
 
 def _parse_date(text: str) -> datetime | None:
     try:
-        moment = parsedate_to_datetime(text)
+        parsed = parsedate_to_datetime(text)
     except (ValueError, OverflowError):
         return None
-    return moment if moment.tzinfo else moment.replace(tzinfo=UTC)
+    return parsed if parsed.tzinfo else parsed.replace(tzinfo=UTC)

@@ -7,12 +7,12 @@ from typing import Final
 
 import httpx2
 
-WINDOW: Final = 60.0
-BURST: Final = 0.1
+WINDOW_SECONDS: Final = 60.0
+BURST_FRACTION: Final = 0.1
 """Share of a minute's calls that may be made at once."""
 
 
-class Throttled(httpx2.AsyncBaseTransport):
+class RateLimitedTransport(httpx2.AsyncBaseTransport):
     """Limits calls per minute, evenly spaced apart from a small burst. Excess calls wait.
 
     ``clock`` (in seconds) and ``sleep`` can be injected so that tests need not wait.
@@ -28,29 +28,29 @@ class Throttled(httpx2.AsyncBaseTransport):
     ) -> None:
         self._inner = inner
         # Spaced so that a burst plus the following calls stay within the limit in any minute.
-        self._step = WINDOW / max(1.0, calls_per_minute * (1 - BURST))
-        self._ahead = (max(1.0, calls_per_minute * BURST) - 1) * self._step
+        self._interval_seconds = WINDOW_SECONDS / max(1.0, calls_per_minute * (1 - BURST_FRACTION))
+        self._burst_seconds = (max(1.0, calls_per_minute * BURST_FRACTION) - 1) * self._interval_seconds
         self._clock = clock
         self._sleep = sleep
-        self._due = clock()
+        self._next_slot = clock()
 
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
         """Wait for the next slot, then send the request."""
         now = self._clock()
-        due = max(self._due, now)
-        self._due = due + self._step
-        if due - self._ahead > now:
-            await self._sleep(due - self._ahead - now)
+        slot = max(self._next_slot, now)
+        self._next_slot = slot + self._interval_seconds
+        if slot - self._burst_seconds > now:
+            await self._sleep(slot - self._burst_seconds - now)
         return await self._inner.handle_async_request(request)
 
     @property
-    def ahead(self) -> float:
+    def backlog_seconds(self) -> float:
         """Seconds until the calls made so far no longer count against the limit."""
-        return max(0.0, self._due - self._clock())
+        return max(0.0, self._next_slot - self._clock())
 
-    def go_on(self, ahead: float | None) -> None:
+    def inherit_backlog(self, backlog_seconds: float | None) -> None:
         """Take over the backlog of another limiter. None assumes the largest possible backlog."""
-        self._due = max(self._due, self._clock() + (self._ahead + self._step if ahead is None else ahead))
+        self._next_slot = max(self._next_slot, self._clock() + (self._burst_seconds + self._interval_seconds if backlog_seconds is None else backlog_seconds))
 
     async def aclose(self) -> None:
         """Close the wrapped transport."""

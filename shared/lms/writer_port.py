@@ -49,7 +49,7 @@ class Account:
 
 
 @dataclass(frozen=True, slots=True)
-class Sought:
+class AccountSearchCriteria:
     """Fields used to find a person's existing LMS account. Empty fields are not searched."""
 
     idnumber: str
@@ -134,7 +134,7 @@ class Evidence:
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class OperationResult:
     """The LMS's result for one item of a batch.
 
     applied: done and verified. accepted: received, with the outcome reported later or never. rejected: refused with a
@@ -144,24 +144,24 @@ class Answer:
 
     status: Literal["applied", "accepted", "rejected", "unknown"]
     code: str = ""
-    there: bool = field(default=False, compare=False)
+    account_exists: bool = field(default=False, compare=False)
     """Whether a rejected account nevertheless exists in the LMS, with other values."""
     lms_id: str = field(default="", compare=False)
     """The LMS's own key for the account, if known."""
 
     @property
-    def taken(self) -> bool:
+    def is_successful(self) -> bool:
         """Whether the item was applied or accepted."""
         return self.status in ("applied", "accepted")
 
 
 @dataclass(frozen=True, slots=True)
-class News:
+class DeferredResult:
     """The final result of an accepted item: applied, or rejected with a code. ``key`` is as it was sent."""
 
     kind: Literal["account", "job", "hierarchy", "completion", "evidence"]
     key: str
-    answer: Answer
+    result: OperationResult
 
 
 Finding = finding.Finding
@@ -186,22 +186,22 @@ class Channel(Protocol):
 class Accounts(Channel, Protocol):
     """Account operations."""
 
-    settling: float
+    commit_delay_seconds: float
     """Seconds after which an unknown outcome can be looked up: a call that timed out may still commit."""
 
-    async def ensure_account(self, accounts: Sequence[Account]) -> list[Answer]:
+    async def ensure_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         """Create accounts, or bring those that exist to these values."""
         ...
 
-    async def update_account(self, accounts: Sequence[Account]) -> list[Answer]:
+    async def update_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         """Change accounts that exist."""
         ...
 
-    async def suspend(self, idnumbers: Sequence[str]) -> list[Answer]:
+    async def suspend(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Suspend accounts; nothing of them is deleted."""
         ...
 
-    async def reactivate(self, idnumbers: Sequence[str]) -> list[Answer]:
+    async def reactivate(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Reactivate suspended accounts."""
         ...
 
@@ -209,11 +209,11 @@ class Accounts(Channel, Protocol):
         """Return the account as the LMS holds it, or None."""
         ...
 
-    async def candidates(self, sought: Sequence[Sought]) -> list[list[Candidate]]:
+    async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
         """Return, for each person, the accounts that match any of their search criteria."""
         ...
 
-    async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> Answer:
+    async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
         """Set an existing account's idnumber, to ours or back to its previous one.
 
         ``instead_of`` is the key of ours to replace when a link is undone. Without it, a driver may reject an account
@@ -225,15 +225,15 @@ class Accounts(Channel, Protocol):
 class Jobs(Channel, Protocol):
     """Operations on job assignments and their hierarchies. An LMS supports both or neither."""
 
-    async def put_hierarchy(self, items: Sequence[HierarchyItem]) -> list[Answer]:
+    async def put_hierarchy(self, items: Sequence[HierarchyItem]) -> list[OperationResult]:
         """Create or change organisations and positions, parents first."""
         ...
 
-    async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[Answer]:
+    async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
         """Create or change job assignments."""
         ...
 
-    async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[Answer]:
+    async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
         """Remove job assignments. One that does not exist counts as applied."""
         ...
 
@@ -241,45 +241,45 @@ class Jobs(Channel, Protocol):
 class Learning(Channel, Protocol):
     """Operations on training records."""
 
-    async def record_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
+    async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         """Record certifications as completed."""
         ...
 
-    async def add_evidence(self, evidence: Sequence[Evidence]) -> list[Answer]:
+    async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         """Add to people's evidence banks; the same reference is added once."""
         ...
 
 
 @runtime_checkable
-class TellsLater(Protocol):
+class SupportsDeferredResults(Protocol):
     """A driver whose LMS accepts a batch now and reports each result later, as HR Import does."""
 
-    async def news(self) -> list[News]:
+    async def fetch_deferred_results(self) -> list[DeferredResult]:
         """Return the new results of accepted items. They are returned again until ``acknowledge_results``."""
         ...
 
-    async def noted(self) -> None:
+    async def acknowledge_results(self) -> None:
         """Confirm that the last results are stored. A process that dies before this receives them again."""
         ...
 
 
 @runtime_checkable
-class Misses(Protocol):
+class SupportsMissingAccountCheck(Protocol):
     """An accounts driver that can check in bulk which accounts are missing."""
 
-    async def absent(self, idnumbers: Sequence[str]) -> list[str]:
+    async def find_missing_accounts(self, idnumbers: Sequence[str]) -> list[str]:
         """Return the idnumbers that no account has; empty if the site cannot report that."""
         ...
 
 
 @runtime_checkable
-class Withdraws(Protocol):
+class SupportsWithdrawal(Protocol):
     """A driver whose LMS can withdraw training records. A record that does not exist counts as applied."""
 
-    async def withdraw_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
+    async def withdraw_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         """Withdraw completions. Another completion of the certification stays or becomes current again."""
         ...
 
-    async def withdraw_evidence(self, evidence: Sequence[Evidence]) -> list[Answer]:
+    async def withdraw_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         """Withdraw evidence by its reference."""
         ...

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from shared.messaging.message import Message
 
 
-class Window:
+class PublishWindow:
     """Messages that were written together. ``done`` is set once all are confirmed, rejected or lost."""
 
     def __init__(self, messages: Sequence[Message], first: int, on_done: Callable[[], None]) -> None:
@@ -22,32 +22,32 @@ class Window:
         self.size = len(messages)
         self._messages = messages
         self._on_done = on_done
-        self._open = set(range(first, first + len(messages)))
+        self._unconfirmed = set(range(first, first + len(messages)))
 
     @property
     def failed(self) -> bool:
         """Whether something is known to have gone wrong."""
         return self.refused or self.unroutable or self.lost
 
-    def answer(self, tag: int, *, multiple: bool, taken: bool) -> None:
+    def record_confirm(self, tag: int, *, multiple: bool, acked: bool) -> None:
         """Record an ack or nack for the message ``tag`` and, with ``multiple``, all before it."""
-        answered = {one for one in self._open if one <= tag} if multiple else self._open & {tag}
-        self._open -= answered
-        self.refused |= bool(answered) and not taken
-        if not self._open:
+        confirmed = {pending_tag for pending_tag in self._unconfirmed if pending_tag <= tag} if multiple else self._unconfirmed & {tag}
+        self._unconfirmed -= confirmed
+        self.refused |= bool(confirmed) and not acked
+        if not self._unconfirmed:
             self._finish()
 
-    def lose(self) -> None:
+    def mark_lost(self) -> None:
         """Mark the unconfirmed messages as lost."""
-        self.lost = bool(self._open)
-        self._open.clear()
+        self.lost = bool(self._unconfirmed)
+        self._unconfirmed.clear()
         self._finish()
 
-    def holds(self, exchange: str, routing_key: str, message_id: str) -> bool:
+    def contains(self, exchange: str, routing_key: str, message_id: str) -> bool:
         """Return whether the window contains this message."""
         return any(
-            (one.message_id, one.routing_key, one.exchange) == (message_id, routing_key, exchange)
-            for one in self._messages
+            (message.message_id, message.routing_key, message.exchange) == (message_id, routing_key, exchange)
+            for message in self._messages
         )
 
     def _finish(self) -> None:
@@ -56,37 +56,37 @@ class Window:
             self._on_done()
 
 
-class Confirms:
+class ConfirmTracker:
     """The windows in flight on one channel, oldest first. Tags number its messages from 1."""
 
     def __init__(self) -> None:
-        self._windows: deque[Window] = deque()
-        self._next = 1
+        self._windows: deque[PublishWindow] = deque()
+        self._next_tag = 1
 
-    def sent(self, messages: Sequence[Message], on_done: Callable[[], None]) -> Window:
+    def record_sent(self, messages: Sequence[Message], on_done: Callable[[], None]) -> PublishWindow:
         """Record that these messages were written, in this order, after all earlier ones."""
-        window = Window(messages, self._next, on_done)
-        self._next += len(messages)
+        window = PublishWindow(messages, self._next_tag, on_done)
+        self._next_tag += len(messages)
         self._windows.append(window)
         return window
 
-    def answer(self, tag: int, *, multiple: bool, taken: bool) -> None:
+    def record_confirm(self, tag: int, *, multiple: bool, acked: bool) -> None:
         """Record an ack (``acked``) or a nack. Tag 0 with ``multiple`` covers everything written."""
-        last = tag or self._next - 1
+        last = tag or self._next_tag - 1
         for window in self._windows:
             if window.first > last:
                 break
-            window.answer(last, multiple=multiple, taken=taken)
+            window.record_confirm(last, multiple=multiple, acked=acked)
         while self._windows and self._windows[0].done.is_set():
             self._windows.popleft()
 
-    def returned(self, exchange: str, routing_key: str, message_id: str) -> None:
+    def record_return(self, exchange: str, routing_key: str, message_id: str) -> None:
         """Record an unroutable message that the broker returned. The broker still confirms it afterwards."""
         for window in self._windows:
-            if not window.unroutable and window.holds(exchange, routing_key, message_id):
+            if not window.unroutable and window.contains(exchange, routing_key, message_id):
                 window.unroutable = True
 
-    def end(self) -> None:
+    def fail_all(self) -> None:
         """Fail all unconfirmed windows, because the channel has closed."""
         while self._windows:
-            self._windows.popleft().lose()
+            self._windows.popleft().mark_lost()

@@ -14,7 +14,7 @@ from shared.errors import BridgeError, RecordError
 from shared.messaging.broker import Broker, Subscription
 from shared.messaging.message import Message, trace_id
 from shared.tracing.tracer import TRACER
-from shared.transient import code_of, is_transient
+from shared.transient import get_error_code, is_transient
 
 BATCH: Final = 500
 BATCH_WAIT: Final = 0.01
@@ -72,40 +72,40 @@ class Progress:
         return self.busy_since is not None and self.clock() - self.busy_since > STUCK_SECONDS
 
 
-def _nothing() -> None:
+def _noop() -> None:
     """Do nothing: the default ``after`` hook."""
 
 
-def _shortly() -> float:
+def _default_wait() -> float:
     return BATCH_WAIT
 
 
-async def _at_once() -> None:
+async def _async_noop() -> None:
     """Do nothing: the default ``before`` hook."""
 
 
-def _anybody(_: str) -> bool:
+def _accept_any_trust(_: str) -> bool:
     """Accept every trust: the default for ``knows``."""
     return True
 
 
-class _Flow:
+class _ArrivalRate:
     """Counts recently received messages."""
 
     def __init__(self) -> None:
         self._since = 0.0
-        self._came = 0
+        self._count = 0
 
     def add(self, count: int) -> None:
         """Count newly received messages."""
         now = time.monotonic()
         if now - self._since > 1:
-            self._since, self._came = now, 0
-        self._came += count
+            self._since, self._count = now, 0
+        self._count += count
 
     def exceeds(self, count: int) -> bool:
         """Whether more than so many came within about a second."""
-        return self._came > count and time.monotonic() - self._since <= 1
+        return self._count > count and time.monotonic() - self._since <= 1
 
 
 class Consumer:
@@ -128,22 +128,22 @@ class Consumer:
         *,
         batch: int = BATCH,
         lanes: int = 1,
-        wait: Callable[[], float] = _shortly,
+        wait: Callable[[], float] = _default_wait,
     ) -> None:
         self.queue = queue
         self.lanes = tuple(Progress(queue) for _ in range(lanes))
-        self.after: Callable[[], None] = _nothing
+        self.after: Callable[[], None] = _noop
         """Called after each processed batch."""
-        self.before: Callable[[], Awaitable[None]] = _at_once
+        self.before: Callable[[], Awaitable[None]] = _async_noop
         """Awaited before each batch is handled."""
-        self.knows: Callable[[str], bool] = _anybody
+        self.knows: Callable[[str], bool] = _accept_any_trust
         """Whether a trust is configured. Other trusts' messages are dead-lettered, as no settings apply to them."""
         self._broker = broker
         self._handle = handle
-        self._give_up = give_up
+        self._dead_letter_handler = give_up
         self._batch = batch
         self._wait = wait
-        self._flow = _Flow()
+        self._arrival_rate = _ArrivalRate()
 
     @property
     def handled(self) -> int:
@@ -161,87 +161,87 @@ class Consumer:
             await asyncio.gather(*tasks, return_exceptions=True)
 
     async def _run(self, lane: Progress) -> None:
-        delays = _Delays()
+        backoff = _ExponentialBackoff()
         while True:
             try:
                 async with self._broker.subscribe(self.queue, prefetch=2 * self._batch) as subscription:
-                    await self._consume(subscription, lane, delays)
+                    await self._consume(subscription, lane, backoff)
             except BridgeError as error:
                 if not error.retryable:
                     raise
                 lane.end(error.code)
                 log.warning("consumer waits", queue=self.queue, code=error.code, error=error.sentence)
-                await delays.wait()
+                await backoff.wait()
 
-    async def _consume(self, subscription: Subscription, lane: Progress, delays: "_Delays") -> None:
+    async def _consume(self, subscription: Subscription, lane: Progress, backoff: "_ExponentialBackoff") -> None:
         lane.end()  # the broker is back, though it may have nothing for us for a long time
         while True:
             lane.oldest = 0
-            wait = max(self._wait(), BUSY_WAIT) if self._flow.exceeds(self._batch) else self._wait()
+            wait = max(self._wait(), BUSY_WAIT) if self._arrival_rate.exceeds(self._batch) else self._wait()
             batch = await subscription.next(self._batch, wait)
-            self._flow.add(len(batch))
+            self._arrival_rate.add(len(batch))
             # A replayed message keeps its original timestamp, so it is excluded.
             lane.oldest = min((message.timestamp for message in batch if not message.replay), default=0)
             await self.before()
-            await self._settle_known(batch, lane)
+            await self._process_known_trusts(batch, lane)
             await subscription.ack()
-            delays.reset()
+            backoff.reset()
             lane.handled += len(batch)
             self.after()
 
-    async def _settle_known(self, batch: Sequence[Message], lane: Progress) -> None:
+    async def _process_known_trusts(self, batch: Sequence[Message], lane: Progress) -> None:
         """Process a batch, dead-lettering the messages of unknown trusts."""
         unknown = {vpd for vpd in {message.vpd for message in batch} if vpd and not self.knows(vpd)}
         if unknown:
             error = RecordError(MessageCode.R904, f"{MessageCode.R904.meaning} ({', '.join(sorted(unknown))})")
-            for message in (one for one in batch if one.vpd in unknown):
-                await self._abandon(message, error, lane)
+            for message in (candidate for candidate in batch if candidate.vpd in unknown):
+                await self._dead_letter(message, error, lane)
             batch = [message for message in batch if message.vpd not in unknown]
         if batch:
             await self.settle(batch, lane)
 
     async def settle(self, batch: Sequence[Message], lane: Progress) -> None:
         """Process a batch until each message is handled or dead-lettered."""
-        began = time.time_ns()
-        error = await self._attempt(lane, lambda: self._handle(batch))
+        started_ns = time.time_ns()
+        error = await self._retry(lane, lambda: self._handle(batch))
         if error is None:
-            TRACER.handled(self.queue, batch, began)
+            TRACER.record_handled(self.queue, batch, started_ns)
             return
         if len(batch) == 1:
-            await self._abandon(batch[0], error, lane)
+            await self._dead_letter(batch[0], error, lane)
             return
         middle = len(batch) // 2
         await self.settle(batch[:middle], lane)
         await self.settle(batch[middle:], lane)
 
-    async def _abandon(self, message: Message, cause: Exception, lane: Progress) -> None:
-        said = {"message_id": message.message_id, "trace": trace_id(message), "error": type(cause).__name__}
-        log.error("message given up", queue=self.queue, **said)
-        failed = await self._attempt(lane, lambda: self._give_up(message, self.queue, cause))
+    async def _dead_letter(self, message: Message, cause: Exception, lane: Progress) -> None:
+        log_fields = {"message_id": message.message_id, "trace": trace_id(message), "error": type(cause).__name__}
+        log.error("message given up", queue=self.queue, **log_fields)
+        failed = await self._retry(lane, lambda: self._dead_letter_handler(message, self.queue, cause))
         if failed is not None:
             raise failed
 
-    async def _attempt(self, lane: Progress, work: Callable[[], Awaitable[None]]) -> Exception | None:
+    async def _retry(self, lane: Progress, operation: Callable[[], Awaitable[None]]) -> Exception | None:
         """Retry until success or a permanent failure. Return that failure, or None."""
-        delays = _Delays()
+        backoff = _ExponentialBackoff()
         while True:
             lane.begin()
             try:
-                await work()
+                await operation()
             except Exception as error:  # noqa: BLE001 - this is where every failure is told apart
                 if not is_transient(error):
                     lane.end()
                     return error
-                code = code_of(error)
+                code = get_error_code(error)
                 lane.end(code)
                 log.warning("batch waits", queue=self.queue, code=code, error=type(error).__name__)
             else:
                 lane.end()
                 return None
-            await delays.wait()
+            await backoff.wait()
 
 
-class _Delays:
+class _ExponentialBackoff:
     """Retry delays that double, with jitter so that replicas do not retry together."""
 
     def __init__(self) -> None:

@@ -16,14 +16,14 @@ from typing import Final, cast
 from aiormq.connection import TCPTransportFactory, TLSTransportFactory, TransportFactory
 from yarl import URL
 
-CHUNK: Final = 131_072
+MAX_READ_BYTES: Final = 131_072
 """Bytes read at once, at most."""
 
 HEARTBEAT: Final = b"\x08\x00\x00\x00\x00\x00\x00\xce"
 _METHOD, _HEADER, _BODY, _END = 1, 2, 3, 0xCE
 _KINDS: Final = (_METHOD, _HEADER, _BODY, HEARTBEAT[0])
 _FRAME: Final = struct.Struct(">BHI")
-_START, _AROUND = 7, 8
+_START, _FRAME_OVERHEAD = 7, 8
 """Bytes before a frame's payload, and around it."""
 _DELIVER: Final = b"\x00\x3c\x00\x3c"
 """Class and method of ``basic.deliver``."""
@@ -51,24 +51,24 @@ class Delivery:
         return bool(self.method[5 + self.method[4] + _LENGTH.size])
 
 
-Take = Callable[[Delivery], None]
+DeliveryHandler = Callable[[Delivery], None]
 
 
-class Deliveries(TransportFactory):
+class DeliveryTransportFactory(TransportFactory):
     """Opens connections for the client library that divert some channels' deliveries."""
 
     def __init__(self) -> None:
-        self.takers: dict[int, Take] = {}
+        self.handlers: dict[int, DeliveryHandler] = {}
         """The delivery handler of each channel, by channel number."""
         self._writer: asyncio.StreamWriter | None = None
 
     async def create(self, url: URL, **kwargs: object) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
         """Connect as the library would, and wrap the reader. Raises what the library raises."""
-        usual = TLSTransportFactory() if url.scheme == "amqps" else TCPTransportFactory()
-        reader, self._writer = await usual.create(url, **kwargs)
-        return cast("asyncio.StreamReader", DeliveryReader(reader, self.takers)), self._writer
+        default_factory = TLSTransportFactory() if url.scheme == "amqps" else TCPTransportFactory()
+        reader, self._writer = await default_factory.create(url, **kwargs)
+        return cast("asyncio.StreamReader", DeliveryReader(reader, self.handlers)), self._writer
 
-    def cut(self) -> None:
+    def abort(self) -> None:
         """Abort the connection, if one was made."""
         if self._writer is not None:
             self._writer.transport.abort()
@@ -77,70 +77,70 @@ class Deliveries(TransportFactory):
 class DeliveryReader:
     """What the library reads from: the three methods of a stream that it calls."""
 
-    def __init__(self, reader: asyncio.StreamReader, takers: dict[int, Take]) -> None:
+    def __init__(self, reader: asyncio.StreamReader, handlers: dict[int, DeliveryHandler]) -> None:
         self._reader = reader
-        self._takers = takers
-        self._coming: dict[int, Delivery] = {}
-        self._rest = b""
+        self._handlers = handlers
+        self._partial_deliveries: dict[int, Delivery] = {}
+        self._partial_frame = b""
         """The beginning of a frame whose end has not come yet."""
-        self._others = bytearray()
+        self._library_buffer = bytearray()
         """Frames for the library."""
-        self._told = monotonic()
+        self._last_heartbeat = monotonic()
 
     def at_eof(self) -> bool:
         """Tell whether all was read and no more can come."""
-        return not self._others and self._reader.at_eof()
+        return not self._library_buffer and self._reader.at_eof()
 
     async def read(self) -> bytes:
         """Return all that ever comes. The library asks this of a broker that speaks something else than AMQP."""
-        said = bytes(self._others) + self._rest + await self._reader.read()
-        self._others.clear()
-        self._rest = b""
-        return said
+        data = bytes(self._library_buffer) + self._partial_frame + await self._reader.read()
+        self._library_buffer.clear()
+        self._partial_frame = b""
+        return data
 
     async def readexactly(self, count: int) -> bytes:
         """Return so many bytes of what is for the library. Raises asyncio.IncompleteReadError at the end."""
-        while len(self._others) < count:
-            data = await self._reader.read(CHUNK)
+        while len(self._library_buffer) < count:
+            data = await self._reader.read(MAX_READ_BYTES)
             if not data:
-                raise asyncio.IncompleteReadError(bytes(self._others), count)
-            self._cut(self._rest + data if self._rest else data)
-            self._tell()
-        taken = bytes(self._others[:count])
-        del self._others[:count]
-        return taken
+                raise asyncio.IncompleteReadError(bytes(self._library_buffer), count)
+            self._split_frames(self._partial_frame + data if self._partial_frame else data)
+            self._inject_heartbeat()
+        result = bytes(self._library_buffer[:count])
+        del self._library_buffer[:count]
+        return result
 
-    def _tell(self) -> None:
+    def _inject_heartbeat(self) -> None:
         """Inject a periodic heartbeat for the library, because the broker sends none during deliveries."""
         now = monotonic()
-        if not self._others and now - self._told > 1:
-            self._others += HEARTBEAT
-            self._told = now
+        if not self._library_buffer and now - self._last_heartbeat > 1:
+            self._library_buffer += HEARTBEAT
+            self._last_heartbeat = now
 
-    def _cut(self, data: bytes) -> None:
-        at, end = 0, len(data)
-        while end - at >= _AROUND:
-            kind, channel, size = _FRAME.unpack_from(data, at)
-            after = at + size + _AROUND
+    def _split_frames(self, data: bytes) -> None:
+        offset, end = 0, len(data)
+        while end - offset >= _FRAME_OVERHEAD:
+            kind, channel, size = _FRAME.unpack_from(data, offset)
+            frame_end = offset + size + _FRAME_OVERHEAD
             if kind not in _KINDS:  # not AMQP: let the library report it
-                after = end
-            elif after > end:
+                frame_end = end
+            elif frame_end > end:
                 break
-            taker = self._takers.get(channel)
-            whole = data[after - 1] == _END
-            if not (taker and whole and self._taken(kind, channel, data[at + _START : after - 1], taker)):
-                self._others += data[at:after]
-            at = after
-        self._rest = data[at:]
+            handler = self._handlers.get(channel)
+            is_complete = data[frame_end - 1] == _END
+            if not (handler and is_complete and self._consume_frame(kind, channel, data[offset + _START : frame_end - 1], handler)):
+                self._library_buffer += data[offset:frame_end]
+            offset = frame_end
+        self._partial_frame = data[offset:]
 
-    def _taken(self, kind: int, channel: int, payload: bytes, taker: Take) -> bool:
+    def _consume_frame(self, kind: int, channel: int, payload: bytes, handler: DeliveryHandler) -> bool:
         """Consume a frame if it is part of a delivery, and dispatch the delivery once it is complete."""
         if kind == _METHOD:
             if payload[:4] != _DELIVER:
                 return False
-            self._coming[channel] = Delivery(payload)
+            self._partial_deliveries[channel] = Delivery(payload)
             return True
-        delivery = self._coming.get(channel)
+        delivery = self._partial_deliveries.get(channel)
         if delivery is None:
             return False
         if kind == _HEADER:
@@ -150,6 +150,6 @@ class DeliveryReader:
             delivery.body = delivery.body + payload if delivery.body else payload
             delivery.missing -= len(payload)
         if not delivery.missing:
-            del self._coming[channel]
-            taker(delivery)
+            del self._partial_deliveries[channel]
+            handler(delivery)
         return True

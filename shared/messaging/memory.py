@@ -50,36 +50,36 @@ class MemorySubscription:
         self._broker = broker
         self._queue = queue
         self._prefetch = prefetch
-        self._held: list[Message] = []
+        self._unacked: list[Message] = []
 
     async def next(self, limit: int, wait: float) -> Sequence[Message]:
         """Return what is ready now, waiting only while there is nothing; ``wait`` is not needed in memory."""
         del wait
-        while not self._queue.ready or len(self._held) >= self._prefetch:
+        while not self._queue.ready or len(self._unacked) >= self._prefetch:
             self._queue.arrived.clear()
             self._broker.wake_idle()
             await self._queue.arrived.wait()
         self._broker.check()
-        room = min(limit, self._prefetch - len(self._held), len(self._queue.ready))
-        batch = [self._queue.ready.popleft() for _ in range(room)]
-        self._held += batch
+        count = min(limit, self._prefetch - len(self._unacked), len(self._queue.ready))
+        batch = [self._queue.ready.popleft() for _ in range(count)]
+        self._unacked += batch
         self._queue.unacked += len(batch)
         return batch
 
     async def ack(self) -> None:
         """Acknowledge the delivered messages. If chaos loses an acknowledgement, the message is redelivered."""
         self._broker.check()
-        lost = [m for m in self._held if self._broker.chaos and self._broker.chaos.happens(self._broker.chaos.lose_ack)]
-        self._queue.unacked -= len(self._held)
-        self._held.clear()
+        lost = [m for m in self._unacked if self._broker.chaos and self._broker.chaos.happens(self._broker.chaos.lose_ack)]
+        self._queue.unacked -= len(self._unacked)
+        self._unacked.clear()
         self._queue.arrived.set()  # wake a consumer that was at its prefetch limit
         self._broker.put_back(self._queue, lost)
 
     def close(self) -> None:
         """Return to the queue what was not acknowledged."""
-        self._queue.unacked -= len(self._held)
-        self._broker.put_back(self._queue, self._held)
-        self._held = []
+        self._queue.unacked -= len(self._unacked)
+        self._broker.put_back(self._queue, self._unacked)
+        self._unacked = []
 
 
 class MemoryBroker:

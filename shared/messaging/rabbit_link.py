@@ -19,44 +19,44 @@ from aiormq.channel import Channel
 from yarl import URL
 
 from shared.errors import BrokerUnavailableError
-from shared.messaging.deliveries import Deliveries, Take
+from shared.messaging.deliveries import DeliveryTransportFactory, DeliveryHandler
 from shared.network.tls import CaFileError, ca_bundle_path, describe_failure
 
-DEADLINE: Final = 30.0
+TIMEOUT_SECONDS: Final = 30.0
 """Seconds that a broker operation may take before the broker counts as unavailable."""
 
-HEARTBEAT: Final = 15
+HEARTBEAT_SECONDS: Final = 15
 """Seconds; without heartbeats a dead peer may go unnoticed for eleven minutes."""
 
-GLANCE: Final = 0.01
+CLOSE_POLL_INTERVAL_SECONDS: Final = 0.01
 """Seconds between checks that the broker has released a channel."""
 
-FAREWELL: Final = 5.0
+CLOSE_TIMEOUT_SECONDS: Final = 5.0
 """Seconds allowed for closing a channel or connection that may already be gone."""
 
 
 class LinkChannel(aio_pika.Channel):
     """A channel that exposes its underlying aiormq channel, for fast paths that aio-pika lacks (ADR 12)."""
 
-    below: Channel
+    raw_channel: Channel
 
-    def on_closed(self, tell: Callable[[object], None]) -> None:
+    def on_closed(self, callback: Callable[[object], None]) -> None:
         """Call ``callback`` when the channel closes for any reason, even if it is already closed."""
-        asyncio.ensure_future(self.closed()).add_done_callback(tell)
+        asyncio.ensure_future(self.closed()).add_done_callback(callback)
 
-    def give(self, take: Take) -> None:
+    def set_delivery_handler(self, handler: DeliveryHandler) -> None:
         """Route deliveries to ``handler`` until the channel is closed."""
-        number, takers = self.below.number, cast("Link", self._connection).deliveries.takers
-        takers[number] = take
+        number, handlers = self.raw_channel.number, cast("Link", self._connection).deliveries.handlers
+        handlers[number] = handler
 
         def end(_: object) -> None:
-            if takers.get(number) is take:  # the number may be another channel's by now
-                del takers[number]
+            if handlers.get(number) is handler:  # the number may be another channel's by now
+                del handlers[number]
 
         self.on_closed(end)
 
 
-class Wire(aiormq.Connection):
+class RawConnection(aiormq.Connection):
     """The underlying aiormq connection, with a fix for a memory leak.
 
     A closed channel removes its callback from ``closing``. aiormq creates a new future on each access, so the callback
@@ -70,7 +70,7 @@ class Wire(aiormq.Connection):
 
 
 class Underlay(UnderlayConnection):
-    """What aio-pika keeps of a ``Wire``."""
+    """What aio-pika keeps of a ``RawConnection``."""
 
     @classmethod
     async def make_connection(  # the library's signature
@@ -78,9 +78,9 @@ class Underlay(UnderlayConnection):
         url: URL,
         timeout: TimeoutType = None,  # noqa: ASYNC109
         **kwargs: Any,  # noqa: ANN401
-    ) -> Wire:
+    ) -> RawConnection:
         """Connect to a broker."""
-        wire = Wire(url, **kwargs)
+        wire = RawConnection(url, **kwargs)
         async with asyncio.timeout(cast("float | None", timeout)):
             await wire.connect()
             await wire.ready()
@@ -94,11 +94,11 @@ class Link(aio_pika.Connection):
     PARAMETERS = (
         *aio_pika.Connection.PARAMETERS,
         # Handed on to aiormq. Each connection makes one of its own from the default.
-        ConnectionParameter("transport_factory", parser=lambda _: Deliveries(), default="", is_kwarg=True),
+        ConnectionParameter("transport_factory", parser=lambda _: DeliveryTransportFactory(), default="", is_kwarg=True),
     )
 
     @property
-    def deliveries(self) -> Deliveries:
+    def deliveries(self) -> DeliveryTransportFactory:
         """The transport factory of this connection."""
         return cast("Deliveries", self.kwargs["transport_factory"])
 
@@ -108,7 +108,7 @@ class Link(aio_pika.Connection):
             self.transport = await Underlay.connect(self.url, self._on_connection_close, timeout, **self.kwargs)
             await self._on_connected()
         except BaseException:
-            self.deliveries.cut()
+            self.deliveries.abort()
             raise
 
     @property
@@ -117,7 +117,7 @@ class Link(aio_pika.Connection):
         return self.transport is None or self.transport.connection.is_closed
 
 
-class Links:
+class ConnectionPool:
     """One connection per purpose. Publishing and consuming use two, because a broker that is short of memory or disk
     blocks the publishing one and must still be able to take acknowledgements.
     """
@@ -134,13 +134,13 @@ class Links:
 
     async def open_channel(self, purpose: str, *, confirms: bool) -> LinkChannel:
         """Open a channel, connecting when there is no living connection. Raises BrokerUnavailableError."""
-        with talk("reaching the broker"):
-            async with asyncio.timeout(DEADLINE):
+        with broker_operation("reaching the broker"):
+            async with asyncio.timeout(TIMEOUT_SECONDS):
                 connection = self._connections.get(purpose)
                 if connection is not None and not connection.is_closed:
                     with suppress(*CONNECTION_EXCEPTIONS):
                         return await _open(connection, confirms=confirms)
-                    connection.deliveries.cut()  # it was lost without being detected
+                    connection.deliveries.abort()  # it was lost without being detected
                     if self._connections.get(purpose) is connection:
                         del self._connections[purpose]
                 return await _open(await self._connection(purpose), confirms=confirms)
@@ -152,24 +152,24 @@ class Links:
         try:
             yield channel
         finally:
-            await _leave(channel)
+            await _close_channel(channel)
 
     async def close(self) -> None:
         """Close every connection, those included that are made meanwhile."""
         while self._connections:
             _, connection = self._connections.popitem()
             await close(connection)
-            connection.deliveries.cut()  # an unresponsive broker leaves it open
+            connection.deliveries.abort()  # an unresponsive broker leaves it open
 
     async def _connection(self, purpose: str) -> Link:
         async with self._connecting:
             connection = self._connections.get(purpose)
             if connection is None or connection.is_closed:
                 if connection is not None:
-                    self._connections.pop(purpose).deliveries.cut()
+                    self._connections.pop(purpose).deliveries.abort()
                 connection = await aio_pika.connect(
                     _add_authorities(self._url),
-                    heartbeat=HEARTBEAT,
+                    heartbeat=HEARTBEAT_SECONDS,
                     client_properties={"connection_name": purpose},
                     connection_class=Link,
                 )
@@ -190,11 +190,11 @@ def _add_authorities(broker_url: str) -> URL:
 
 async def _open(connection: Link, *, confirms: bool) -> LinkChannel:
     channel = cast("LinkChannel", await connection.channel(publisher_confirms=confirms))
-    channel.below = cast("Channel", await channel.get_underlay_channel())
+    channel.raw_channel = cast("Channel", await channel.get_underlay_channel())
     return channel
 
 
-async def _leave(channel: LinkChannel) -> None:
+async def _close_channel(channel: LinkChannel) -> None:
     """Close a channel and make sure that the broker has released it.
 
     A cancellation during the close can leave it open at the broker, which keeps delivering to a dead consumer. The
@@ -202,36 +202,36 @@ async def _leave(channel: LinkChannel) -> None:
     """
     link = cast("Link", channel._connection)  # noqa: SLF001 - as its subclass may
 
-    def is_open_there() -> bool:
-        return not link.is_closed and channel.below.connection.channels.get(channel.below.number) is channel.below
+    def is_open_on_broker() -> bool:
+        return not link.is_closed and channel.raw_channel.connection.channels.get(channel.raw_channel.number) is channel.raw_channel
 
     try:
         await close(channel)
-        async with asyncio.timeout(FAREWELL):
-            while is_open_there():  # noqa: ASYNC110 - the library tells nobody
-                await asyncio.sleep(GLANCE)
+        async with asyncio.timeout(CLOSE_TIMEOUT_SECONDS):
+            while is_open_on_broker():  # noqa: ASYNC110 - the library tells nobody
+                await asyncio.sleep(CLOSE_POLL_INTERVAL_SECONDS)
     except TimeoutError:
         pass
     finally:
-        if is_open_there():
-            link.deliveries.cut()
+        if is_open_on_broker():
+            link.deliveries.abort()
 
 
-async def close(one: LinkChannel | Link) -> None:
+async def close(resource: LinkChannel | Link) -> None:
     """Close a channel or connection that may already be gone, ignoring connection errors."""
     with cancellable(), suppress(*CONNECTION_EXCEPTIONS):
-        async with asyncio.timeout(FAREWELL):
-            await one.close()
+        async with asyncio.timeout(CLOSE_TIMEOUT_SECONDS):
+            await resource.close()
 
 
 @contextmanager
-def talk(what: str) -> Iterator[None]:
+def broker_operation(description: str) -> Iterator[None]:
     """Wrap a broker operation: raise connection loss as BrokerUnavailableError and propagate cancellation."""
     with cancellable():
         try:
             yield
         except CONNECTION_EXCEPTIONS as error:
-            raise BrokerUnavailableError(f"{what} failed ({describe_failure(error)})") from error
+            raise BrokerUnavailableError(f"{description} failed ({describe_failure(error)})") from error
 
 
 @contextmanager

@@ -15,19 +15,19 @@ from pamqp.commands import Basic
 from pamqp.header import ContentHeader
 
 from shared.errors import BrokerRefusedError, BrokerUnavailableError, MessageTooLargeError, UnroutableError
-from shared.messaging.confirms import Confirms, Window
-from shared.messaging.frames import Frames
+from shared.messaging.confirms import ConfirmTracker, PublishWindow
+from shared.messaging.frames import FrameEncoder
 from shared.messaging.message import Message
 from shared.messaging.rabbit_link import LinkChannel
 from shared.messaging.topology import DEAD, Topology
 
-WINDOW: Final = 500
+MAX_WINDOW_MESSAGES: Final = 500
 """Messages in one write."""
 
-WINDOW_BYTES: Final = 512 * 1024
+MAX_WINDOW_BYTES: Final = 512 * 1024
 """Bytes after which a window is written although it has room for more messages."""
 
-IN_FLIGHT: Final = 4
+MAX_WINDOWS_IN_FLIGHT: Final = 4
 """Unconfirmed windows. More would only delay confirms, not raise throughput."""
 
 
@@ -40,18 +40,18 @@ class Publisher:
 
     def __init__(self, channel: LinkChannel, topology: Topology) -> None:
         self.channel = channel
-        self._below = channel.below
+        self._raw_channel = channel.raw_channel
         self._topology = topology
-        self._frames = Frames(
-            self._below.number, self._below.connection.connection_tune.frame_max or 0, self._mandatory
+        self._frames = FrameEncoder(
+            self._raw_channel.number, self._raw_channel.connection.connection_tune.frame_max or 0, self._is_mandatory
         )
-        self._confirms = Confirms()
-        self._room = asyncio.Semaphore(IN_FLIGHT)
+        self._confirms = ConfirmTracker()
+        self._window_slots = asyncio.Semaphore(MAX_WINDOWS_IN_FLIGHT)
         self._writing = asyncio.Lock()
         self._returned: Basic.Return | None = None
-        self._pass_on = self._below.frames.put
-        self._below.frames.put = self._take  # type: ignore[assignment, method-assign]
-        channel.on_closed(lambda _: self._confirms.end())
+        self._forward_frame = self._raw_channel.frames.put
+        self._raw_channel.frames.put = self._intercept_frame  # type: ignore[assignment, method-assign]
+        channel.on_closed(lambda _: self._confirms.fail_all())
 
     async def publish(self, messages: Sequence[Message], deadline: float) -> None:
         """Publish messages and wait until the broker has taken every one.
@@ -59,7 +59,7 @@ class Publisher:
         Neither writing a window nor its answer may take longer than ``deadline`` seconds: TimeoutError. Raises
         BrokerRefusedError, UndeliverableError and, when the channel is gone, BrokerUnavailableError.
         """
-        windows: list[Window] = []
+        windows: list[PublishWindow] = []
         start = 0
         while start < len(messages) and not any(window.failed for window in windows):
             window, payload = self._marshal(messages, start)
@@ -70,72 +70,72 @@ class Publisher:
             async with asyncio.timeout(deadline):
                 await sent.done.wait()
         if any(window.lost for window in windows):
-            self._explain_loss()
-        _judge(windows)
+            self._raise_if_too_large()
+        _raise_for_failures(windows)
 
     def _marshal(self, messages: Sequence[Message], start: int) -> tuple[Sequence[Message], bytes]:
         """Return as many messages from ``start`` on as go into one write, and their frames."""
         parts: list[bytes] = []
         size = 0
-        for message in messages[start : start + WINDOW]:
-            parts.append(self._frames.of(message))
+        for message in messages[start : start + MAX_WINDOW_MESSAGES]:
+            parts.append(self._frames.encode(message))
             size += len(parts[-1])
-            if size >= WINDOW_BYTES:
+            if size >= MAX_WINDOW_BYTES:
                 break
         return messages[start : start + len(parts)], b"".join(parts)
 
-    async def _write(self, window: Sequence[Message], payload: bytes) -> Window:
+    async def _write(self, window: Sequence[Message], payload: bytes) -> PublishWindow:
         """Write a window as soon as there is room for it and the broker does not block us."""
-        await self._room.acquire()
+        await self._window_slots.acquire()
         try:
             async with self._writing:
-                await self._ready()
+                await self._wait_until_unblocked()
                 # A future that nobody waits for: it makes the library's writer wait until the network took the bytes.
-                drained = self._below.loop.create_future()
-                await self._below.write_queue.put(ChannelFrame(payload, should_close=False, drain_future=drained))
+                drained = self._raw_channel.loop.create_future()
+                await self._raw_channel.write_queue.put(ChannelFrame(payload, should_close=False, drain_future=drained))
                 # Nothing may wait between here and there: tags count messages in the order of their writing.
-                return self._confirms.sent(window, self._room.release)
+                return self._confirms.record_sent(window, self._window_slots.release)
         except BaseException:
-            self._room.release()
+            self._window_slots.release()
             raise
 
-    async def _ready(self) -> None:
+    async def _wait_until_unblocked(self) -> None:
         """Wait while the broker blocks publishers, being short of memory or disk."""
-        await self._below.connection.ready()
+        await self._raw_channel.connection.ready()
         if self.channel.is_closed:
             raise BrokerUnavailableError("the channel for publishing was closed")
 
-    async def _take(self, received: tuple[int, object]) -> None:
+    async def _intercept_frame(self, received: tuple[int, object]) -> None:
         """Intercept a frame from the connection's reader: handle confirms and returns, and forward the rest."""
         frame = received[1]
         if isinstance(frame, Basic.Ack | Basic.Nack):
-            taken = isinstance(frame, Basic.Ack)
-            self._confirms.answer(frame.delivery_tag or 0, multiple=bool(frame.multiple), taken=taken)
+            acked = isinstance(frame, Basic.Ack)
+            self._confirms.record_confirm(frame.delivery_tag or 0, multiple=bool(frame.multiple), acked=acked)
         elif isinstance(frame, Basic.Return):
             self._returned = frame
         elif isinstance(frame, ContentHeader) and self._returned is not None:
-            came_back = self._returned
-            self._confirms.returned(
-                came_back.exchange or "", came_back.routing_key or "", frame.properties.message_id or ""
+            returned = self._returned
+            self._confirms.record_return(
+                returned.exchange or "", returned.routing_key or "", frame.properties.message_id or ""
             )
         elif not isinstance(frame, ContentBody):
-            await self._pass_on(received)
+            await self._forward_frame(received)
 
-    def _explain_loss(self) -> None:
+    def _raise_if_too_large(self) -> None:
         """Raise MessageTooLargeError if that is why the broker closed the channel, as it is not transient."""
-        closing = self._below.closing
+        closing = self._raw_channel.closing
         why = closing.exception() if closing.done() and not closing.cancelled() else None
         if isinstance(why, ChannelPreconditionFailed) and _TOO_LARGE in str(why):
             raise MessageTooLargeError(
                 "the broker takes no message of this size; raise max_message_size in RabbitMQ's settings"
             )
 
-    def _mandatory(self, exchange: str, routing_key: str) -> bool:
+    def _is_mandatory(self, exchange: str, routing_key: str) -> bool:
         """Return whether a message must be routable. An event may have no subscriber; all else was declared."""
         return exchange in ("", DEAD) or bool(self._topology.routes(exchange, routing_key))
 
 
-def _judge(windows: Sequence[Window]) -> None:
+def _raise_for_failures(windows: Sequence[PublishWindow]) -> None:
     if any(window.lost for window in windows):
         raise BrokerUnavailableError("the connection was lost before everything was confirmed")
     if any(window.unroutable for window in windows):

@@ -23,17 +23,17 @@ class RabbitSubscription:
 
     def __init__(self, channel: LinkChannel) -> None:
         self._channel = channel
-        self._waiting: deque[Delivery] = deque()
+        self._buffer: deque[Delivery] = deque()
         self._changed = asyncio.Event()
         self._ended = False
         self._last_tag = 0
         self._queue: AbstractQueue | None = None
         self._consumer = ""
-        self._held = self._room = self._most = 0
-        channel.give(self.take)
+        self._unacked = self._prefetch = self._max_prefetch = 0
+        channel.set_delivery_handler(self.take)
         channel.on_closed(self._end)
         # Without this a consumer whose queue was deleted would wait for ever on a channel that is open and well.
-        channel.below.on_consumer_cancel_callbacks.add(self._end)
+        channel.raw_channel.on_consumer_cancel_callbacks.add(self._end)
 
     async def consume(self, queue: str, prefetch: int) -> None:
         """Start consuming with a prefetch of 1, because the broker counts deliveries when a process dies.
@@ -43,57 +43,57 @@ class RabbitSubscription:
         messages are acknowledged.
         """
         self._queue = await self._channel.get_queue(queue, ensure=False)
-        self._most = prefetch
-        await self._make_room(1)
+        self._max_prefetch = prefetch
+        await self._raise_prefetch(1)
 
     def take(self, delivery: Delivery) -> None:
         """Buffer a new delivery."""
-        self._waiting.append(delivery)
+        self._buffer.append(delivery)
         self._changed.set()
 
     async def next(self, limit: int, wait: float) -> Sequence[Message]:
         """Return the next batch; see ``Subscription.next``. A call that is cancelled has taken nothing."""
         if self._last_tag:  # the caller takes more before it acknowledges
-            await self._make_room(self._most)
-        await self._at_least(1)
-        if not self._waiting[0].redelivered:
-            await self._make_room(self._most)
+            await self._raise_prefetch(self._max_prefetch)
+        await self._wait_for_deliveries(1)
+        if not self._buffer[0].redelivered:
+            await self._raise_prefetch(self._max_prefetch)
         with suppress(TimeoutError):
             async with asyncio.timeout(wait):
-                await self._at_least(limit)
-        batch = [self._waiting.popleft() for _ in range(min(limit, len(self._waiting)))]
+                await self._wait_for_deliveries(limit)
+        batch = [self._buffer.popleft() for _ in range(min(limit, len(self._buffer)))]
         self._last_tag = batch[-1].tag
-        self._held += len(batch)
-        return [wire.from_frames(one.method, one.content, one.body) for one in batch]
+        self._unacked += len(batch)
+        return [wire.from_frames(delivery.method, delivery.content, delivery.body) for delivery in batch]
 
     async def ack(self) -> None:
         """Acknowledge all that was returned so far in one frame."""
         if not self._last_tag:  # tag zero means everything to the broker, and a tag twice is an error
             return
-        with rabbit_link.talk("acknowledging"):
-            async with asyncio.timeout(rabbit_link.DEADLINE):
-                await self._channel.below.basic_ack(self._last_tag, multiple=True)
-        self._last_tag = self._held = 0
-        await self._make_room(2 * self._room)
+        with rabbit_link.broker_operation("acknowledging"):
+            async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
+                await self._channel.raw_channel.basic_ack(self._last_tag, multiple=True)
+        self._last_tag = self._unacked = 0
+        await self._raise_prefetch(2 * self._prefetch)
 
-    async def _make_room(self, count: int) -> None:
+    async def _raise_prefetch(self, count: int) -> None:
         """Raise the prefetch limit, which needs a new consumer each time."""
-        count = min(count, self._most)
-        if count <= self._room or self._queue is None:
+        count = min(count, self._max_prefetch)
+        if count <= self._prefetch or self._queue is None:
             return
-        with rabbit_link.talk("consuming"):
-            async with asyncio.timeout(rabbit_link.DEADLINE):
+        with rabbit_link.broker_operation("consuming"):
+            async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
                 if self._consumer:
                     await self._queue.cancel(self._consumer)
                 # In-flight messages belong to the previous consumer and do not count against the new one.
-                await self._channel.set_qos(prefetch_count=count - self._held - len(self._waiting))
+                await self._channel.set_qos(prefetch_count=count - self._unacked - len(self._buffer))
                 # Deliveries do not reach the library, so what it would call is never called.
-                self._consumer = await self._queue.consume(_never)
-        self._room = count
+                self._consumer = await self._queue.consume(_unreachable_callback)
+        self._prefetch = count
 
-    async def _at_least(self, count: int) -> None:
+    async def _wait_for_deliveries(self, count: int) -> None:
         """Wait until so many deliveries are here. Raises BrokerUnavailableError when no more can come."""
-        while len(self._waiting) < count:
+        while len(self._buffer) < count:
             if self._ended:
                 raise BrokerUnavailableError("the consumer's channel was closed")
             self._changed.clear()
@@ -104,5 +104,5 @@ class RabbitSubscription:
         self._changed.set()
 
 
-async def _never(_: object) -> None:
+async def _unreachable_callback(_: object) -> None:
     raise AssertionError("the library was handed a delivery")

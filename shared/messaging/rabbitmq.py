@@ -15,8 +15,8 @@ from shared.errors import BrokerUnavailableError, TopologyError, UnroutableError
 from shared.messaging import rabbit_link
 from shared.messaging.message import Message
 from shared.messaging.rabbit_declare import declare
-from shared.messaging.rabbit_former import Former
-from shared.messaging.rabbit_link import Links, talk
+from shared.messaging.rabbit_former import LegacyQueueMigrator
+from shared.messaging.rabbit_link import ConnectionPool, broker_operation
 from shared.messaging.rabbit_publisher import Publisher
 from shared.messaging.rabbit_subscription import RabbitSubscription
 from shared.messaging.topology import DEAD, DEAD_LENGTH, DELIVERY_LIMIT, Topology
@@ -38,22 +38,22 @@ class RabbitBroker:
 
     def __init__(self, url: str, topology: Topology | None = None) -> None:
         self.topology = topology or Topology()
-        self._links = Links(url)
-        self._former = Former(self._links, self)
+        self._links = ConnectionPool(url)
+        self._legacy_queues = LegacyQueueMigrator(self._links, self)
         self._publishers: list[Publisher | None] = [None] * LANES
         self._busy = [0] * LANES
         self._opening = asyncio.Lock()
         self._declaring = asyncio.Lock()
-        self._doubtful = False
+        self._needs_redeclare = False
         """Whether exchanges and queues may be gone."""
         self.declared = 0
 
     async def start(self) -> None:
         """Connect and declare every exchange and queue; declaring what is there with the same arguments is free."""
         async with self._links.channel() as channel:
-            with talk("declaring queues"):
+            with broker_operation("declaring queues"):
                 try:
-                    async with asyncio.timeout(rabbit_link.DEADLINE):
+                    async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
                         await declare(channel, self.topology)
                 except ChannelPreconditionFailed as error:
                     raise TopologyError(
@@ -70,10 +70,10 @@ class RabbitBroker:
         """Publish in windows and wait for every confirm; a full queue or a lost connection raises."""
         if not messages:
             return
-        async with self._usable():
-            await self._publish_somewhere(messages)
+        async with self._with_topology():
+            await self._publish_on_least_busy(messages)
 
-    async def _publish_somewhere(self, messages: Sequence[Message]) -> None:
+    async def _publish_on_least_busy(self, messages: Sequence[Message]) -> None:
         lane = self._busy.index(min(self._busy))
         self._busy[lane] += 1
         try:
@@ -82,10 +82,10 @@ class RabbitBroker:
             self._busy[lane] -= 1
 
     async def _publish(self, lane: int, messages: Sequence[Message]) -> None:
-        publisher = await self._living_publisher(lane)
+        publisher = await self._get_publisher(lane)
         try:
-            with talk("publishing"):
-                await publisher.publish(messages, rabbit_link.DEADLINE)
+            with broker_operation("publishing"):
+                await publisher.publish(messages, rabbit_link.TIMEOUT_SECONDS)
         except BrokerUnavailableError:
             # The outcome of the writes is unknown: abandon the channel, so that late confirms are ignored.
             if self._publishers[lane] is publisher:
@@ -96,29 +96,29 @@ class RabbitBroker:
     @asynccontextmanager
     async def subscribe(self, queue: str, *, prefetch: int) -> AsyncIterator[RabbitSubscription]:
         """Consume ``queue`` on a channel of its own; closing it returns what was not acknowledged."""
-        async with self._usable(), self._links.channel() as channel:
+        async with self._with_topology(), self._links.channel() as channel:
             subscription = RabbitSubscription(channel)
-            with talk("consuming"):
+            with broker_operation("consuming"):
                 await subscription.consume(queue, prefetch)
             yield subscription
 
     async def depth(self, queue: str) -> int:
         """Return the number of ready messages, by a passive declaration."""
-        async with self._usable(), self._links.channel() as channel:
-            with talk("asking for a queue's depth"):
-                async with asyncio.timeout(rabbit_link.DEADLINE):
-                    found = await channel.declare_queue(queue, passive=True)
-            return found.declaration_result.message_count or 0
+        async with self._with_topology(), self._links.channel() as channel:
+            with broker_operation("asking for a queue's depth"):
+                async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
+                    declared_queue = await channel.declare_queue(queue, passive=True)
+            return declared_queue.declaration_result.message_count or 0
 
     async def carry_over(self) -> bool:
         """Migrate dead letters from earlier releases' queues; see ``rabbit_legacy_queues``."""
-        return all([await self._former.carry_over(queue) for queue in self.topology.queues])
+        return all([await self._legacy_queues.migrate(queue) for queue in self.topology.queues])
 
     async def knows(self, mark: str) -> bool:
         """Return whether the marker exchange that ``remember`` declared exists."""
-        async with self._usable(), self._links.channel() as channel:
-            with talk("looking for a mark"):
-                async with asyncio.timeout(rabbit_link.DEADLINE):
+        async with self._with_topology(), self._links.channel() as channel:
+            with broker_operation("looking for a mark"):
+                async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
                     try:
                         await channel.get_exchange(mark, ensure=True)
                     except ChannelNotFoundEntity:
@@ -127,13 +127,13 @@ class RabbitBroker:
 
     async def remember(self, mark: str) -> None:
         """Declare an exchange that nobody uses."""
-        async with self._usable(), self._links.channel() as channel:
-            with talk("leaving a mark"):
-                async with asyncio.timeout(rabbit_link.DEADLINE):
+        async with self._with_topology(), self._links.channel() as channel:
+            with broker_operation("leaving a mark"):
+                async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
                     await channel.declare_exchange(mark, "fanout", durable=True, internal=True)
 
-    async def _living_publisher(self, lane: int) -> Publisher:
-        async with _in_turn(self._opening):
+    async def _get_publisher(self, lane: int) -> Publisher:
+        async with _lock_with_timeout(self._opening):
             publisher = self._publishers[lane]
             if publisher is None or publisher.channel.is_closed:
                 channel = await self._links.open_channel("publish", confirms=True)
@@ -141,26 +141,26 @@ class RabbitBroker:
             return publisher
 
     @asynccontextmanager
-    async def _usable(self) -> AsyncIterator[None]:
+    async def _with_topology(self) -> AsyncIterator[None]:
         """Use exchanges and queues, which are declared first if the last use of them failed."""
-        self._doubtful |= self._links.lost
-        if self._doubtful:
-            async with _in_turn(self._declaring):
-                if self._doubtful:  # nobody else did it meanwhile
+        self._needs_redeclare |= self._links.lost
+        if self._needs_redeclare:
+            async with _lock_with_timeout(self._declaring):
+                if self._needs_redeclare:  # nobody else did it meanwhile
                     await self.start()
-                    self._doubtful = False
+                    self._needs_redeclare = False
         try:
             yield
         except (BrokerUnavailableError, UnroutableError):
-            self._doubtful = True
+            self._needs_redeclare = True
             raise
 
 
 @asynccontextmanager
-async def _in_turn(lock: asyncio.Lock) -> AsyncIterator[None]:
+async def _lock_with_timeout(lock: asyncio.Lock) -> AsyncIterator[None]:
     """Acquire a lock with a timeout, so that callers do not queue behind an unresponsive broker."""
-    with talk("waiting for the broker"):
-        async with asyncio.timeout(rabbit_link.DEADLINE):
+    with broker_operation("waiting for the broker"):
+        async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
             await lock.acquire()
     try:
         yield

@@ -141,9 +141,9 @@ class Topology:
 
     def routes(self, exchange: str, routing_key: str) -> tuple[str, ...]:
         """Return the names of the queues that a message with this routing key reaches."""
-        known = self._routes.get((exchange, routing_key))
-        if known is None:
-            known = tuple(
+        queues = self._routes.get((exchange, routing_key))
+        if queues is None:
+            queues = tuple(
                 queue.name
                 for queue in self.queues
                 if any(
@@ -151,10 +151,10 @@ class Topology:
                     for b in queue.bindings
                 )
             )
-            self._routes[exchange, routing_key] = known
-        if not known and exchange == DEAD:
+            self._routes[exchange, routing_key] = queues
+        if not queues and exchange == DEAD:
             return tuple(queue.dead for queue in self.queues if queue.dead_key == routing_key)
-        return known
+        return queues
 
     def kind(self, exchange: str) -> Literal["direct", "topic"]:
         """Return the RabbitMQ type of an exchange."""

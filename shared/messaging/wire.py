@@ -28,23 +28,23 @@ NUMBERS: Final = ("file_no", "line", "replay")
 HAS_CONTENT_TYPE, HAS_HEADERS, HAS_DELIVERY_MODE = 1 << 15, 1 << 13, 1 << 12
 HAS_CORRELATION_ID, HAS_MESSAGE_ID, HAS_TIMESTAMP, HAS_TYPE = 1 << 10, 1 << 7, 1 << 6, 1 << 5
 
-_ALWAYS: Final = HAS_CONTENT_TYPE | HAS_HEADERS | HAS_DELIVERY_MODE | HAS_TIMESTAMP
-_SOMETIMES: Final = HAS_CORRELATION_ID | HAS_MESSAGE_ID | HAS_TYPE
+_REQUIRED_FLAGS: Final = HAS_CONTENT_TYPE | HAS_HEADERS | HAS_DELIVERY_MODE | HAS_TIMESTAMP
+_OPTIONAL_FLAGS: Final = HAS_CORRELATION_ID | HAS_MESSAGE_ID | HAS_TYPE
 """The properties that our messages may have. They use no others."""
 
 _TEXTS: Final = {name.encode(): name for name in TEXTS}
 _NUMBERS: Final = {name.encode(): name for name in NUMBERS}
-_DIED: Final = b"x-first-death-queue"
+_DEATH_HEADER: Final = b"x-first-death-queue"
 _TEXT, _INTEGER_64, _INTEGER_32 = b"SlI"
-_LATEST: Final = 0xFFFF_FFFF
+_MAX_TIMESTAMP_SECONDS: Final = 0xFFFF_FFFF
 """Above this the library takes a timestamp to be in milliseconds."""
 _UNREADABLE: Final = "unreadable"
 """Replaces a routing key that is not valid text."""
 _FLAGS: Final = struct.Struct(">H")
 _SIZE: Final = struct.Struct(">I")
 _LONG: Final = struct.Struct(">q")
-_SHORTER: Final = struct.Struct(">i")
-_MOMENT: Final = struct.Struct(">Q")
+_INT32: Final = struct.Struct(">i")
+_TIMESTAMP: Final = struct.Struct(">Q")
 
 
 def from_frames(method: bytes, content: bytes, body: bytes) -> Message:
@@ -54,71 +54,71 @@ def from_frames(method: bytes, content: bytes, body: bytes) -> Message:
     gets an empty identity if that fails too.
     """
     try:
-        exchange, at = _short(method, 5 + method[4] + 9)
-        routing_key, _ = _short(method, at)
+        exchange, offset = _read_short_string(method, 5 + method[4] + 9)
+        routing_key, _ = _read_short_string(method, offset)
     except UnicodeDecodeError:  # a foreign message: AMQP allows any bytes, and this must not stop the consumer
         exchange, routing_key = "", _UNREADABLE
     try:
-        said = _of_ours(content)
+        attributes = _decode_own_properties(content)
     except (IndexError, UnicodeDecodeError, struct.error):
-        said = None
-    if said is None:
-        return from_delivery(exchange, routing_key, _properties(content), body)
-    said["type"] = said.get("type") or routing_key
-    return Message(exchange=exchange, address=routing_key, body=body, **said)
+        attributes = None
+    if attributes is None:
+        return from_delivery(exchange, routing_key, _decode_with_library(content), body)
+    attributes["type"] = attributes.get("type") or routing_key
+    return Message(exchange=exchange, address=routing_key, body=body, **attributes)
 
 
-def _of_ours(content: bytes) -> dict[str, Any] | None:
+def _decode_own_properties(content: bytes) -> dict[str, Any] | None:
     """Return the attributes of one of our messages; None if it contains anything that we do not write."""
     (flags,) = _FLAGS.unpack_from(content, 12)
-    if flags & ~_SOMETIMES != _ALWAYS:
+    if flags & ~_OPTIONAL_FLAGS != _REQUIRED_FLAGS:
         return None
-    said: dict[str, Any] = {"vpd": "", "message_id": ""}
-    at = 15 + content[14]
-    end = at + 4 + _SIZE.unpack_from(content, at)[0]
-    if not _headers(content, at + 4, end, said):
+    attributes: dict[str, Any] = {"vpd": "", "message_id": ""}
+    offset = 15 + content[14]
+    end = offset + 4 + _SIZE.unpack_from(content, offset)[0]
+    if not _decode_headers(content, offset + 4, end, attributes):
         return None
-    at = end + 1  # behind the delivery mode
+    offset = end + 1  # behind the delivery mode
     if flags & HAS_CORRELATION_ID:
-        said["file"], at = _short(content, at)
+        attributes["file"], offset = _read_short_string(content, offset)
     if flags & HAS_MESSAGE_ID:
-        said["message_id"], at = _short(content, at)
-    (said["timestamp"],) = _MOMENT.unpack_from(content, at)
+        attributes["message_id"], offset = _read_short_string(content, offset)
+    (attributes["timestamp"],) = _TIMESTAMP.unpack_from(content, offset)
     if flags & HAS_TYPE:
-        said["type"], _ = _short(content, at + 8)
-    return said if said["timestamp"] <= _LATEST else None
+        attributes["type"], _ = _read_short_string(content, offset + 8)
+    return attributes if attributes["timestamp"] <= _MAX_TIMESTAMP_SECONDS else None
 
 
-def _headers(content: bytes, at: int, end: int, said: dict[str, Any]) -> bool:
+def _decode_headers(content: bytes, offset: int, end: int, attributes: dict[str, Any]) -> bool:
     """Read the headers that are message attributes; return whether all are encoded as we write them."""
-    while at < end:
-        after = at + 1 + content[at]
-        name, kind = content[at + 1 : after], content[after]
-        if name == _DIED:
+    while offset < end:
+        after = offset + 1 + content[offset]
+        name, kind = content[offset + 1 : after], content[after]
+        if name == _DEATH_HEADER:
             return False
         if kind == _TEXT:
-            at = after + 5 + _SIZE.unpack_from(content, after + 1)[0]
+            offset = after + 5 + _SIZE.unpack_from(content, after + 1)[0]
             if name in _TEXTS:
-                said[_TEXTS[name]] = content[after + 5 : at].decode()
+                attributes[_TEXTS[name]] = content[after + 5 : offset].decode()
             elif name in _NUMBERS:
                 return False
         elif kind in (_INTEGER_64, _INTEGER_32) and name not in _TEXTS:
-            number = _LONG if kind == _INTEGER_64 else _SHORTER
-            at = after + 1 + number.size
+            number = _LONG if kind == _INTEGER_64 else _INT32
+            offset = after + 1 + number.size
             if name in _NUMBERS:
-                (said[_NUMBERS[name]],) = number.unpack_from(content, after + 1)
+                (attributes[_NUMBERS[name]],) = number.unpack_from(content, after + 1)
         else:
             return False
     return True
 
 
-def _short(data: bytes, at: int) -> tuple[str, int]:
+def _read_short_string(data: bytes, offset: int) -> tuple[str, int]:
     """Return a short string and where it ends."""
-    after = at + 1 + data[at]
-    return data[at + 1 : after].decode(), after
+    after = offset + 1 + data[offset]
+    return data[offset + 1 : after].decode(), after
 
 
-def _properties(content: bytes) -> Basic.Properties:
+def _decode_with_library(content: bytes) -> Basic.Properties:
     header = ContentHeader()
     try:
         header.unmarshal(content)
@@ -130,11 +130,11 @@ def _properties(content: bytes) -> Basic.Properties:
 def from_delivery(exchange: str, routing_key: str, properties: Basic.Properties, body: bytes) -> Message:
     """Decode a delivery. A foreign message without our headers gets an empty identity."""
     headers = properties.headers or {}
-    said: dict[str, Any] = {name: str(headers[name]) for name in TEXTS if name in headers}
-    said |= {name: headers[name] for name in NUMBERS if isinstance(headers.get(name), int)}
-    said.setdefault("vpd", "")
-    if "x-first-death-queue" in headers and not said.get("code"):
-        said |= _broker_gave_up(headers)
+    attributes: dict[str, Any] = {name: str(headers[name]) for name in TEXTS if name in headers}
+    attributes |= {name: headers[name] for name in NUMBERS if isinstance(headers.get(name), int)}
+    attributes.setdefault("vpd", "")
+    if "x-first-death-queue" in headers and not attributes.get("code"):
+        attributes |= _describe_broker_dead_letter(headers)
     return Message(
         exchange=exchange,
         type=properties.message_type or routing_key,
@@ -143,11 +143,11 @@ def from_delivery(exchange: str, routing_key: str, properties: Basic.Properties,
         body=body,
         file=properties.correlation_id or "",
         timestamp=int(properties.timestamp.timestamp()) if properties.timestamp else 0,
-        **said,
+        **attributes,
     )
 
 
-def _broker_gave_up(headers: dict[str, Any]) -> dict[str, Any]:
+def _describe_broker_dead_letter(headers: dict[str, Any]) -> dict[str, Any]:
     """Describe a message that the broker dead-lettered, for which the consumer recorded no reason."""
     reason = str(headers.get("x-first-death-reason", "unknown"))
     return {

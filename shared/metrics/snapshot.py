@@ -21,10 +21,10 @@ class SnapshotGauge:
     labels: tuple[str, ...]
 
 
-Values = Mapping[tuple[str, ...], float]
+GaugeValues = Mapping[tuple[str, ...], float]
 """A gauge's values, by label values."""
 
-Reading = Mapping[SnapshotGauge, Values]
+GaugeReading = Mapping[SnapshotGauge, GaugeValues]
 """Gauges that were read together."""
 
 ATTENTION: Final = SnapshotGauge(
@@ -47,11 +47,11 @@ class SnapshotCollector(Collector):
     """Exposes the latest reading of each snapshot gauge."""
 
     def __init__(self) -> None:
-        self._values: dict[SnapshotGauge, Values] = {
+        self._values: dict[SnapshotGauge, GaugeValues] = {
             gauge: {} for gauge in (ATTENTION, ATTENTION_SECONDS, ACKNOWLEDGED, TRUSTS, FILES, LINES)
         }
 
-    def replace_values(self, reading: Reading) -> None:
+    def replace_values(self, reading: GaugeReading) -> None:
         """Replace all values of the gauges in ``reading``; other gauges keep theirs."""
         self._values.update(reading)
 

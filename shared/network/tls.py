@@ -19,7 +19,7 @@ from typing import Final
 import certifi
 
 from shared.errors import ConfigurationError
-from shared.saved.text import MARKS, NotTextError, read_text
+from shared.saved.text import BYTE_ORDER_MARKS, NotTextError, read_text
 
 CA_FILE_VARIABLE: Final = "ESRBRIDGE_CA_FILE"
 NOT_TRUSTED: Final = "certificate not trusted"
@@ -151,7 +151,7 @@ def _read_ca_file(path: Path, setting: str = "") -> str:
     """Return the certificates of a file as plain PEM, without byte order mark, comments or keys."""
     try:
         content = path.read_bytes()
-        text = read_text(path) if content.startswith(tuple(MARKS)) else content.decode("ascii", "replace")
+        text = read_text(path) if content.startswith(tuple(BYTE_ORDER_MARKS)) else content.decode("ascii", "replace")
         certificates = "".join(f"{match[0]}\n" for match in _CERTIFICATE.finditer(text))
         ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=certificates)
     except (OSError, ValueError, NotTextError):  # ssl.SSLError is an OSError

@@ -9,28 +9,28 @@ from shared.nights.schedule import Step
 
 
 @dataclass(frozen=True, slots=True)
-class Night:
+class StepRun:
     """One run of a step for a trust and day. ``is_manual``: an operator requested it, even if it has already run."""
 
     vpd: str
     day: date
-    by_hand: bool = False
+    is_manual: bool = False
 
 
-Work = Callable[[Night], Awaitable[Mapping[str, int]]]
+StepAction = Callable[[StepRun], Awaitable[Mapping[str, int]]]
 """Runs a step and returns its counts. It must be idempotent."""
 
 
-When = Callable[[TrustConfig], Step | None]
+StepSchedule = Callable[[TrustConfig], Step | None]
 """Returns a trust's step, always under the same name; None if the trust does not have it."""
 
 
 @dataclass(frozen=True, slots=True)
-class Duty:
+class ScheduledTask:
     """A step's schedule and action."""
 
-    when: When
-    work: Work
+    when: StepSchedule
+    work: StepAction
 
 
 def at_midnight(_: TrustConfig) -> Step:
@@ -38,17 +38,17 @@ def at_midnight(_: TrustConfig) -> Step:
     return Step("new-day", "00:00")
 
 
-def new_day(tick: Callable[[str], Awaitable[int]], forget: Callable[[str], Awaitable[None]]) -> Duty:
+def create_new_day_task(tick: Callable[[str], Awaitable[int]], prune: Callable[[str], Awaitable[None]]) -> ScheduledTask:
     """Return the midnight step, which calls ``tick`` for a trust until it has nothing left to do.
 
     ``prune`` then deletes data that the trust no longer needs.
     """
 
-    async def work(night: Night) -> dict[str, int]:
+    async def work(night: StepRun) -> dict[str, int]:
         done = 0
-        while some := await tick(night.vpd):
-            done += some
-        await forget(night.vpd)
+        while count := await tick(night.vpd):
+            done += count
+        await prune(night.vpd)
         return {"looked_at": done}
 
-    return Duty(at_midnight, work)
+    return ScheduledTask(at_midnight, work)

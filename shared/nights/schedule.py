@@ -17,11 +17,11 @@ from shared.config import WEEKDAYS, Weekday
 LATE_MINUTES: Final = 30
 """By default, a step is late if it has not finished this long after it was due."""
 
-MOST_EACH: Final = 31
+MAX_CATCH_UP_DAYS: Final = 31
 """How many missed days are run individually after an outage. The oldest of them covers any before it."""
 
-FIRST_PAUSE_SECONDS: Final = 60
-LONGEST_PAUSE: Final = timedelta(hours=1)
+FIRST_BACKOFF_SECONDS: Final = 60
+MAX_BACKOFF: Final = timedelta(hours=1)
 """The longest delay between two attempts of a failing step."""
 
 _MINUTE: Final = timedelta(minutes=1)
@@ -50,7 +50,7 @@ class Occurrence:
 
 
 @dataclass(frozen=True, slots=True)
-class Pending:
+class PendingRun:
     """An unfinished day that is due. It is not attempted before ``next_at``."""
 
     day: date
@@ -58,60 +58,60 @@ class Pending:
 
 
 @dataclass(frozen=True, slots=True)
-class Choice:
+class RunChoice:
     """The day to run now, and the missed days that it covers."""
 
     day: date
     covered: tuple[date, ...] = ()
 
 
-def due_at(day: date, at: str) -> datetime:
+def compute_due_at(day: date, at: str) -> datetime:
     """Return the first instant (UTC) at which London time has reached this time on that day."""
-    wanted = datetime.combine(day, time.fromisoformat(at))
-    moment = min(wanted.replace(tzinfo=LONDON, fold=fold).astimezone(UTC) for fold in (0, 1))
-    while moment.astimezone(LONDON).replace(tzinfo=None) < wanted:  # only where the clocks go forward over it
-        moment += _MINUTE
-    return moment
+    local_time = datetime.combine(day, time.fromisoformat(at))
+    instant = min(local_time.replace(tzinfo=LONDON, fold=fold).astimezone(UTC) for fold in (0, 1))
+    while instant.astimezone(LONDON).replace(tzinfo=None) < local_time:  # only where the clocks go forward over it
+        instant += _MINUTE
+    return instant
 
 
-def plan(step: Step, newest: date | None, now: datetime) -> list[Occurrence]:
+def plan_occurrences(step: Step, newest: date | None, now: datetime) -> list[Occurrence]:
     """Return the occurrences after ``newest`` (None for a new trust), up to the first that is not due yet.
 
     There are none if ``newest`` is not due itself or the step has no days. A trust's first day counts: a step whose
     time has passed is due immediately.
     """
-    if not step.days or (newest is not None and due_at(newest, step.at) > now):
+    if not step.days or (newest is not None and compute_due_at(newest, step.at) > now):
         return []
     today = now.astimezone(LONDON).date()
     day = today if newest is None else newest + _DAY
-    found: list[Occurrence] = []
-    while not found or found[-1].due_at <= now:
+    occurrences: list[Occurrence] = []
+    while not occurrences or occurrences[-1].due_at <= now:
         if WEEKDAYS[day.weekday()] in step.days:
-            moment = due_at(day, step.at)
-            found.append(Occurrence(day, max(moment, now) if newest is None and day == today else moment))
+            instant = compute_due_at(day, step.at)
+            occurrences.append(Occurrence(day, max(instant, now) if newest is None and day == today else instant))
         day += _DAY
-    return found
+    return occurrences
 
 
-def choose(step: Step, pending: Sequence[Pending], now: datetime) -> Choice | None:
+def choose_run(step: Step, pending: Sequence[PendingRun], now: datetime) -> RunChoice | None:
     """Choose which of the due days to run; None if all are waiting for a retry.
 
     ``pending`` must not be empty. Its order does not matter.
     """
-    days = sorted(pending, key=lambda one: one.day)
+    days = sorted(pending, key=lambda run: run.day)
     if step.missed == "latest":
         *before, chosen = days
-        return Choice(chosen.day, _days(before)) if chosen.next_at <= now else None
-    covered, days = days[:-MOST_EACH], days[-MOST_EACH:]
-    ready = next((one for one in days if one.next_at <= now), None)
-    return Choice(ready.day, _days(covered)) if ready else None
+        return RunChoice(chosen.day, _list_days(before)) if chosen.next_at <= now else None
+    covered, days = days[:-MAX_CATCH_UP_DAYS], days[-MAX_CATCH_UP_DAYS:]
+    ready = next((run for run in days if run.next_at <= now), None)
+    return RunChoice(ready.day, _list_days(covered)) if ready else None
 
 
-def pause(attempts: int) -> timedelta:
+def compute_retry_delay(attempts: int) -> timedelta:
     """Return the delay after this many attempts: none before the first, and at most an hour."""
     if attempts <= 0:
         return timedelta()
-    return timedelta(seconds=compute_backoff(attempts - 1, FIRST_PAUSE_SECONDS, LONGEST_PAUSE.total_seconds()))
+    return timedelta(seconds=compute_backoff(attempts - 1, FIRST_BACKOFF_SECONDS, MAX_BACKOFF.total_seconds()))
 
 
 def is_late(step: Step, due: datetime, ended_or_now: datetime) -> bool:
@@ -119,5 +119,5 @@ def is_late(step: Step, due: datetime, ended_or_now: datetime) -> bool:
     return ended_or_now > due + timedelta(minutes=step.late_minutes)
 
 
-def _days(pending: Sequence[Pending]) -> tuple[date, ...]:
-    return tuple(one.day for one in pending)
+def _list_days(pending: Sequence[PendingRun]) -> tuple[date, ...]:
+    return tuple(run.day for run in pending)

@@ -4,13 +4,13 @@ from fastapi import APIRouter
 
 from shared.contracts import common
 from shared.contracts.base import Reason
-from shared.db.engine import Reader
+from shared.db.engine import TrustReader
 from shared.json_types import Json
-from shared.retelling.retelling import Retelling
+from shared.retelling.retelling import StateRepublisher
 from shared.service.routing import Vpd, handle
 
 
-def make_retelling_router(retelling: Retelling, reader: Reader) -> APIRouter:
+def make_resync_router(republisher: StateRepublisher, reader: TrustReader) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["retelling"])
 
@@ -18,11 +18,11 @@ def make_retelling_router(retelling: Retelling, reader: Reader) -> APIRouter:
     async def get_resync(vpd: Vpd) -> list[Json]:
         """List the parts of a trust's state that are still to be republished."""
         async with reader.trust(vpd) as connection:
-            return await retelling.standing(connection, vpd)
+            return await republisher.list_pending(connection, vpd)
 
     @handle(router, common.START_RESYNC)
     async def start_resync(vpd: Vpd, body: Reason) -> list[Json]:
         """Republish this service's whole state for a trust."""
-        return await retelling.ask(vpd, body.who, body.why)
+        return await republisher.request(vpd, body.who, body.why)
 
     return router

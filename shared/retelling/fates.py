@@ -9,27 +9,27 @@ from typing import Final
 from sqlalchemy import MetaData, select, tuple_
 
 from shared.accounting import Block
-from shared.db.unit import Unit
-from shared.retelling.retelling import Teller
+from shared.db.unit import UnitOfWork
+from shared.retelling.retelling import StatePublisher
 
-_APART: Final = "\x1f"
+_CURSOR_SEPARATOR: Final = "\x1f"
 
 
-def fates_teller(service: str, metadata: MetaData) -> Teller:
+def create_outcome_publisher(service: str, metadata: MetaData) -> StatePublisher:
     """Return the publisher of a service's revised outcomes, paged by file and block."""
     table = metadata.tables[f"{service}.line_fates"]
     key = (table.c.file, table.c.block)
 
-    async def tell(unit: Unit, vpd: str, after: str, limit: int) -> str:
+    async def publish_page(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
         query = select(table).where(table.c.vpd == vpd)
         if after:
-            file, _, block = after.rpartition(_APART)
+            file, _, block = after.rpartition(_CURSOR_SEPARATOR)
             query = query.where(tuple_(*key) > tuple_(file, int(block)))
-        rows = (await unit.connection.execute(query.order_by(*key).limit(limit))).all()
+        rows = (await uow.connection.execute(query.order_by(*key).limit(limit))).all()
         for row in rows:
-            for one in Block(row.block, bytearray(row.cells)).lines():
-                if one.revision > 1:
-                    unit.settle(vpd, row.file, one.line, one.fate)  # setting the same outcome publishes it unchanged
-        return f"{rows[-1].file}{_APART}{rows[-1].block}" if len(rows) == limit else ""
+            for outcome in Block(row.block, bytearray(row.cells)).lines():
+                if outcome.revision > 1:
+                    uow.set_outcome(vpd, row.file, outcome.line, outcome.fate)  # setting the same outcome publishes it unchanged
+        return f"{rows[-1].file}{_CURSOR_SEPARATOR}{rows[-1].block}" if len(rows) == limit else ""
 
-    return tell
+    return publish_page

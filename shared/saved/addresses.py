@@ -6,6 +6,6 @@ from typing import Final
 _ADDRESS: Final = re.compile(r"[^@\s]+@[^@\s]+")
 
 
-def is_address(said: str) -> bool:
+def is_email_address(text: str) -> bool:
     """Return whether a text has the form of an e-mail address, unlike ``none``, ``n/a`` or ``-``."""
-    return _ADDRESS.fullmatch(said.strip()) is not None
+    return _ADDRESS.fullmatch(text.strip()) is not None

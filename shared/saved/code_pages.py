@@ -45,10 +45,10 @@ def choose_code_page(sample: bytes) -> str:
         candidates = [WINDOWS, "mac_roman", "cp850"]
     if b"\r" in sample and b"\n" not in sample and _MAC_SMALL_LETTERS.search(sample):
         candidates = ["mac_roman", WINDOWS, "cp850"]
-    oddities = {codec: len(_IMPLAUSIBLE.findall(sample.decode(codec, "replace"))) for codec in candidates}
-    best = min(candidates, key=oddities.__getitem__)
+    implausible_counts = {codec: len(_IMPLAUSIBLE.findall(sample.decode(codec, "replace"))) for codec in candidates}
+    best = min(candidates, key=implausible_counts.__getitem__)
     # The other two decode any bytes, so a damaged file must not pass as one of them.
-    return best if oddities[best] <= _MAX_ODD_SHARE * sum(byte > 0x7F for byte in sample) else WINDOWS
+    return best if implausible_counts[best] <= _MAX_ODD_SHARE * sum(byte > 0x7F for byte in sample) else WINDOWS
 
 
 def is_garbled_name(name: str) -> bool:

@@ -4,14 +4,14 @@ import re
 from datetime import datetime, timedelta
 from typing import Final, Generic, Literal, TypeVar
 
-LAST_CENTURY: Final = 70
+CENTURY_PIVOT: Final = 70
 """Two-digit years from this value are in the 1900s, as in POSIX."""
 
-LAST_CENTURY_OF_BIRTHS: Final = 30
+BIRTH_CENTURY_PIVOT: Final = 30
 """The same for births, as in Excel."""
 
 Order = Literal["day", "month"]
-Place = TypeVar("Place")
+LocationT = TypeVar("LocationT")
 
 _MONTHS: Final = (
     "january february march april may june july august september october november december".split()  # noqa: SIM905
@@ -38,14 +38,14 @@ _DAY_MILLISECONDS: Final = 86_400_000
 _NUMBERS: Final = re.compile(r"\s*([0-9]{1,2})[/.-]([0-9]{1,2})[/.-](?:[0-9]{4}|[0-9]{2})(?![0-9])")
 
 
-def moment_of(said: str, *, birth: bool = False) -> datetime | None:
+def parse_datetime(text: str, *, birth: bool = False) -> datetime | None:
     """Parse a date and optional time (default midnight). Return None if the text is not a date."""
-    said = " ".join(said.split())  # thin and hard blanks among them
-    if _SERIAL.fullmatch(said):
-        return convert_serial(float(said), EXCEL_EPOCH)
+    text = " ".join(text.split())  # thin and hard blanks among them
+    if _SERIAL.fullmatch(text):
+        return convert_serial(float(text), EXCEL_EPOCH)
     for form in _FORMS:
-        if found := form.fullmatch(said):
-            return _built(found.groupdict(), LAST_CENTURY_OF_BIRTHS if birth else LAST_CENTURY)
+        if match := form.fullmatch(text):
+            return _build_datetime(match.groupdict(), BIRTH_CENTURY_PIVOT if birth else CENTURY_PIVOT)
     return None
 
 
@@ -62,44 +62,44 @@ def convert_serial(serial: float, epoch: datetime) -> datetime | None:
         return None
 
 
-class MonthFirstDetector(Generic[Place]):
+class MonthFirstDetector(Generic[LocationT]):
     """Finds out whether a table writes the month first, in which case its other dates would be misread."""
 
     def __init__(self) -> None:
-        self.place: Place | None = None
+        self.location: LocationT | None = None
         """Of the first date that has the month first, as long as no date has the day first."""
         self.day_first = False
         """Whether any date has the day first. A month above 12 is then a typo, and an error in its row only."""
 
-    def add(self, text: str, place: Place) -> None:
+    def add(self, text: str, location: LocationT) -> None:
         """Check one date of the table."""
-        order = order_of(text)
+        order = detect_date_order(text)
         if order == "day":
-            self.place, self.day_first = None, True
-        elif order == "month" and self.place is None and not self.day_first:
-            self.place = place
+            self.location, self.day_first = None, True
+        elif order == "month" and self.location is None and not self.day_first:
+            self.location = location
 
 
-def order_of(said: str) -> Order | None:
+def detect_date_order(text: str) -> Order | None:
     """Return whether a numeric date must have the day or the month first; None if ambiguous or not a date."""
-    found = _NUMBERS.match(said)
-    if found is None:
+    match = _NUMBERS.match(text)
+    if match is None:
         return None
-    first, second = int(found[1]), int(found[2])
+    first, second = int(match[1]), int(match[2])
     if second > 12 >= first:
         return "month"
     return "day" if first > 12 >= second else None
 
 
-def _built(parts: dict[str, str | None], last_century: int) -> datetime | None:
+def _build_datetime(parts: dict[str, str | None], pivot: int) -> datetime | None:
     year, hour = parts["year"] or "", int(parts["hour"] or 0)
     if len(year) == 2:
-        year = f"{'19' if int(year) >= last_century else '20'}{year}"
+        year = f"{'19' if int(year) >= pivot else '20'}{year}"
     if half := parts["half"]:
         if not 1 <= hour <= 12:
             return None
         hour = hour % 12 + (12 if half in "pP" else 0)
-    month = int(parts.get("month") or 0) or _month(parts.get("name") or "")
+    month = int(parts.get("month") or 0) or _month_number(parts.get("name") or "")
     clock = (hour, int(parts["minute"] or 0), int(parts["second"] or 0))
     try:
         return datetime(int(year), month, int(parts["day"] or 0), *clock)  # noqa: DTZ001 - the zone is the reader's
@@ -107,7 +107,7 @@ def _built(parts: dict[str, str | None], last_century: int) -> datetime | None:
         return None
 
 
-def _month(name: str) -> int:
+def _month_number(name: str) -> int:
     """Return the number of a month by as much of its name as is written; 0 for none."""
-    said = name.casefold()
-    return next((number for number, month in enumerate(_MONTHS, start=1) if month.startswith(said)), 0)
+    prefix = name.casefold()
+    return next((number for number, month in enumerate(_MONTHS, start=1) if month.startswith(prefix)), 0)

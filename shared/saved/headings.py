@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Final, Literal
 from unicodedata import normalize
 
-Further = Literal["refuse", "unlike", "ignore"]
+ExtraColumnPolicy = Literal["refuse", "unlike", "ignore"]
 """How to treat an unexpected column. ``unlike`` ignores it unless its name resembles a missing column's."""
 
 _SIGNS: Final = re.compile(r"[\W_]+")
@@ -26,30 +26,30 @@ class Heading:
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class HeadingMatch:
     """The result of matching a row as the heading row. ``columns`` maps our names to cell indexes."""
 
     columns: Mapping[str, int]
     missing: tuple[str, ...] = ()
-    twice: tuple[str, ...] = ()
-    strange: tuple[tuple[int, str], ...] = ()
+    duplicated: tuple[str, ...] = ()
+    unexpected: tuple[tuple[int, str], ...] = ()
     """Columns, from 1, that are refused, each with the missing one that it may be meant as, if any."""
 
     @property
-    def fits(self) -> bool:
+    def is_match(self) -> bool:
         """Whether this is the heading row."""
-        return not (self.missing or self.twice or self.strange)
+        return not (self.missing or self.duplicated or self.unexpected)
 
     @property
-    def fault(self) -> str:
+    def error_message(self) -> str:
         """The error message. It quotes nothing from the file, where a cell may hold a person's name."""
-        if self.twice:
-            return f"the heading {_listed(self.twice)} stands twice"
+        if self.duplicated:
+            return f"the heading {_join_quoted(self.duplicated)} stands twice"
         if self.missing:
-            return f"the headings lack {_listed(self.missing)}"
-        number, like = self.strange[0]
-        meant = f"may be meant as {like!r}; call it so, or take it out" if like else "is not known; take it out"
-        return f"column {number} ({letters(number)}) {meant}"
+            return f"the headings lack {_join_quoted(self.missing)}"
+        number, similar = self.unexpected[0]
+        advice = f"may be meant as {similar!r}; call it so, or take it out" if similar else "is not known; take it out"
+        return f"column {number} ({column_letters(number)}) {advice}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,67 +57,67 @@ class Headings:
     """The columns of a kind of table."""
 
     wanted: tuple[Heading, ...]
-    further: Further = "ignore"
+    further: ExtraColumnPolicy = "ignore"
     _folded: dict[str, str] = field(init=False, repr=False, compare=False, default_factory=dict)
     _aliases: dict[str, set[str]] = field(init=False, repr=False, compare=False, default_factory=dict)
 
     def __post_init__(self) -> None:
-        self._folded.update({one.name: folded(one.name) for one in self.wanted})
+        self._folded.update({expected.name: fold_heading(expected.name) for expected in self.wanted})
         for heading in self.wanted:
-            self._aliases[heading.name] = set(map(folded, heading.aliases)) - set(self._folded.values())
+            self._aliases[heading.name] = set(map(fold_heading, heading.aliases)) - set(self._folded.values())
 
-    def find(self, cells: Sequence[str]) -> Found:
+    def find(self, cells: Sequence[str]) -> HeadingMatch:
         """Match a row against the headings: exactly first, then by letters and digits only."""
-        alike: dict[str, list[int]] = {}
-        for place, cell in enumerate(cells):
-            alike.setdefault(folded(cell), []).append(place)
+        by_folded: dict[str, list[int]] = {}
+        for index, cell in enumerate(cells):
+            by_folded.setdefault(fold_heading(cell), []).append(index)
         columns: dict[str, int] = {}
-        missing, twice = [], []
-        for one in self.wanted:
-            places = [place for place, cell in enumerate(cells) if cell == one.name]
-            places = places or alike.get(self._folded[one.name], [])
-            places = places or [place for alias in self._aliases[one.name] for place in alike.get(alias, ())]
-            if len(places) > 1:
-                twice.append(one.name)
-            elif places:
-                columns[one.name] = places[0]
-            elif one.needed:
-                missing.append(one.name)
-        return Found(columns, tuple(missing), tuple(twice), self._strange(cells, columns))
+        missing, duplicated = [], []
+        for expected in self.wanted:
+            indexes = [index for index, cell in enumerate(cells) if cell == expected.name]
+            indexes = indexes or by_folded.get(self._folded[expected.name], [])
+            indexes = indexes or [index for alias in self._aliases[expected.name] for index in by_folded.get(alias, ())]
+            if len(indexes) > 1:
+                duplicated.append(expected.name)
+            elif indexes:
+                columns[expected.name] = indexes[0]
+            elif expected.needed:
+                missing.append(expected.name)
+        return HeadingMatch(columns, tuple(missing), tuple(duplicated), self._find_unexpected(cells, columns))
 
-    def _strange(self, cells: Sequence[str], columns: Mapping[str, int]) -> tuple[tuple[int, str], ...]:
+    def _find_unexpected(self, cells: Sequence[str], columns: Mapping[str, int]) -> tuple[tuple[int, str], ...]:
         if self.further == "ignore":
             return ()
         known = set(columns.values())
-        absent = {one.name: _words(one.name) for one in self.wanted if one.name not in columns}
-        strange = []
-        for place, cell in enumerate(cells):
-            if place in known or not cell.strip():  # spreadsheets leave columns without a heading
+        absent = {expected.name: _significant_words(expected.name) for expected in self.wanted if expected.name not in columns}
+        unexpected = []
+        for index, cell in enumerate(cells):
+            if index in known or not cell.strip():  # spreadsheets leave columns without a heading
                 continue
-            like = next((name for name, words in absent.items() if words & _words(cell)), "")
-            if like or self.further == "refuse":
-                strange.append((place + 1, like))
-        return tuple(strange)
+            similar = next((name for name, words in absent.items() if words & _significant_words(cell)), "")
+            if similar or self.further == "refuse":
+                unexpected.append((index + 1, similar))
+        return tuple(unexpected)
 
 
-def folded(heading: str) -> str:
+def fold_heading(heading: str) -> str:
     """Normalise a heading for comparison, ignoring case, spaces, hyphens and underscores."""
-    said = normalize("NFKC", heading).casefold()
-    return _SIGNS.sub("", said) or said.strip()
+    text = normalize("NFKC", heading).casefold()
+    return _SIGNS.sub("", text) or text.strip()
 
 
-def letters(number: int) -> str:
+def column_letters(number: int) -> str:
     """Return what spreadsheets call a column: A, B, ... Z, AA."""
-    said = ""
+    text = ""
     while number:
         number, rest = divmod(number - 1, 26)
-        said = chr(ord("A") + rest) + said
-    return said
+        text = chr(ord("A") + rest) + text
+    return text
 
 
-def _words(heading: str) -> set[str]:
+def _significant_words(heading: str) -> set[str]:
     return set(_WORDS.findall(heading.casefold().replace("_", " ").replace("e-mail", "email"))) - _TOO_COMMON
 
 
-def _listed(names: Sequence[str]) -> str:
+def _join_quoted(names: Sequence[str]) -> str:
     return ", ".join(repr(name) for name in names)

@@ -2,14 +2,14 @@
 
 from typing import Final
 
-_BEGINNINGS: Final = (".", "~$")
+_IGNORED_PREFIXES: Final = (".", "~$")
 """Hidden files, and those by which Office notes that a document is open."""
-_ENDINGS: Final = (".part", ".filepart", ".tmp", ".crdownload")
+_IGNORED_SUFFIXES: Final = (".part", ".filepart", ".tmp", ".crdownload")
 """Of files that WinSCP, browsers and others have not finished; they rename them then."""
-_OF_WINDOWS: Final = ("thumbs.db", "desktop.ini")
+_WINDOWS_SYSTEM_FILES: Final = ("thumbs.db", "desktop.ini")
 
 
-def is_passed_over(name: str) -> bool:
+def is_ignored_name(name: str) -> bool:
     """Whether a file with this name should be ignored. Case-insensitive."""
     folded = name.casefold()
-    return folded.startswith(_BEGINNINGS) or folded.endswith(_ENDINGS) or folded in _OF_WINDOWS
+    return folded.startswith(_IGNORED_PREFIXES) or folded.endswith(_IGNORED_SUFFIXES) or folded in _WINDOWS_SYSTEM_FILES

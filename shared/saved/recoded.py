@@ -4,36 +4,36 @@ import codecs
 import io
 from typing import BinaryIO, Final
 
-from shared.saved.text import MARKS
+from shared.saved.text import BYTE_ORDER_MARKS
 
-_CHUNK: Final = 64 * 1024
-_HEAD: Final = 64
+_CHUNK_BYTES: Final = 64 * 1024
+_SNIFF_BYTES: Final = 64
 
 
 def as_utf_8(file: BinaryIO) -> BinaryIO:
     """Return ``file`` positioned at its start, wrapped in a transcoder if it is UTF-16."""
-    head = file.read(_HEAD)
+    head = file.read(_SNIFF_BYTES)
     file.seek(0)
-    encoding = next((name for mark, name in MARKS.items() if head.startswith(mark) and name != "utf-8"), "")
+    encoding = next((name for bom, name in BYTE_ORDER_MARKS.items() if head.startswith(bom) and name != "utf-8"), "")
     if not encoding and head.count(0) > len(head) // 4:  # without a mark, every other byte of plain text is zero
         encoding = "utf-16-be" if head[0] == 0 else "utf-16-le"
-    return io.BufferedReader(_Recoded(file, encoding), _CHUNK) if encoding else file
+    return io.BufferedReader(_TranscodingReader(file, encoding), _CHUNK_BYTES) if encoding else file
 
 
-class _Recoded(io.RawIOBase):
+class _TranscodingReader(io.RawIOBase):
     """Decodes while reading. Seeking reads from the start, which is fine for files saved from spreadsheets."""
 
     def __init__(self, file: BinaryIO, encoding: str) -> None:
         super().__init__()
         self._file = file
         self._encoding = encoding
-        self._begin()
+        self._rewind()
 
-    def _begin(self) -> None:
+    def _rewind(self) -> None:
         self._file.seek(0)
         self._decoder = codecs.getincrementaldecoder(self._encoding)()
-        self._rest = b""
-        self._place = 0
+        self._pending = b""
+        self._position = 0
 
     def readable(self) -> bool:
         return True
@@ -42,25 +42,25 @@ class _Recoded(io.RawIOBase):
         return True
 
     def readinto(self, buffer: memoryview) -> int:  # type: ignore[override]
-        while not self._rest:
-            chunk = self._file.read(_CHUNK)
-            self._rest = self._decoder.decode(chunk, final=not chunk).encode()
+        while not self._pending:
+            chunk = self._file.read(_CHUNK_BYTES)
+            self._pending = self._decoder.decode(chunk, final=not chunk).encode()
             if not chunk:
                 break
-        taken = self._rest[: len(buffer)]
-        self._rest = self._rest[len(taken) :]
-        buffer[: len(taken)] = taken
-        self._place += len(taken)
-        return len(taken)
+        data = self._pending[: len(buffer)]
+        self._pending = self._pending[len(data) :]
+        buffer[: len(data)] = data
+        self._position += len(data)
+        return len(data)
 
     def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
         if whence != io.SEEK_SET:
             raise io.UnsupportedOperation("such a file has no known end")
-        if offset < self._place:
-            self._begin()
-        while self._place < offset and (step := len(self.read(min(_CHUNK, offset - self._place)) or b"")):
+        if offset < self._position:
+            self._rewind()
+        while self._position < offset and (step := len(self.read(min(_CHUNK_BYTES, offset - self._position)) or b"")):
             del step
-        return self._place
+        return self._position
 
     def tell(self) -> int:
-        return self._place
+        return self._position

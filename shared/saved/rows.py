@@ -14,18 +14,18 @@ from shared.codes import LmsCode
 from shared.errors import FileRefusedError
 from shared.saved.code_pages import choose_code_page
 
-LONGEST_ROW: Final = 512 * 1024
+MAX_ROW_BYTES: Final = 512 * 1024
 """Bytes of one row, over however many lines; more is a quotation mark that is never closed, or not such a file."""
 
-LONGEST_VALUE: Final = 64 * 1024
+MAX_VALUE_CHARACTERS: Final = 64 * 1024
 """Characters of one value."""
 
-_CHUNK: Final = 64 * 1024
+_CHUNK_BYTES: Final = 64 * 1024
 _SAMPLE_BYTES: Final = 256 * 1024
 _BYTE_ORDER_MARK: Final = b"\xef\xbb\xbf"
 
 
-class Form(Protocol):
+class TextFormat(Protocol):
     """The encoding and dialect of a text table."""
 
     @property
@@ -61,37 +61,37 @@ class UnreadableFileError(FileRefusedError):
         self.line = line
 
 
-def read_rows(file: BinaryIO, form: Form, offset: int = 0, line: int = 0) -> Iterator[Row]:
+def read_rows(file: BinaryIO, form: TextFormat, offset: int = 0, line: int = 0) -> Iterator[Row]:
     """Yield the rows of ``file``, which must be positioned at ``offset``, after ``line`` lines.
 
     A line ends with CR, LF or both. Raises UnreadableFileError (L001, L004).
     """
-    place = _Place(offset, line)
-    rows = csv.reader(_lines(file, form.encoding, place), strict=True, skipinitialspace=True, **_dialect(form))
+    position = _ReadPosition(offset, line)
+    rows = csv.reader(_decode_lines(file, form.encoding, position), strict=True, skipinitialspace=True, **_dialect(form))
     while True:
-        begin = place.line + 1
-        place.row_bytes = 0
+        first_line = position.line + 1
+        position.row_bytes = 0
         try:
             cells = next(rows, None)
         except UnicodeDecodeError:  # its text holds what stands in the file
-            raise UnreadableFileError(LmsCode.L001, place.line) from None
+            raise UnreadableFileError(LmsCode.L001, position.line) from None
         except csv.Error:
-            raise UnreadableFileError(LmsCode.L004, begin) from None
+            raise UnreadableFileError(LmsCode.L004, first_line) from None
         if cells is None:
             return
-        if place.row_bytes > LONGEST_VALUE and any(len(cell) > LONGEST_VALUE for cell in cells):
-            raise UnreadableFileError(LmsCode.L004, begin)
+        if position.row_bytes > MAX_VALUE_CHARACTERS and any(len(cell) > MAX_VALUE_CHARACTERS for cell in cells):
+            raise UnreadableFileError(LmsCode.L004, first_line)
         if cells:
-            yield Row(begin, place.line, place.offset, cells)
+            yield Row(first_line, position.line, position.offset, cells)
 
 
-def _dialect(form: Form) -> dict[str, Any]:
+def _dialect(form: TextFormat) -> dict[str, Any]:
     if not form.quote:
         return {"delimiter": form.delimiter, "quoting": csv.QUOTE_NONE}
     return {"delimiter": form.delimiter, "quotechar": form.quote}
 
 
-class _Place:
+class _ReadPosition:
     """How far a file was read."""
 
     __slots__ = ("line", "offset", "row_bytes")
@@ -103,24 +103,24 @@ class _Place:
         """Of the row that is being read."""
 
 
-def _lines(file: BinaryIO, encoding: str, place: _Place) -> Iterator[str]:
+def _decode_lines(file: BinaryIO, encoding: str, position: _ReadPosition) -> Iterator[str]:
     """Yield the decoded lines of a file to ``csv.reader``, which asks for the next only when a row goes on."""
-    tried = "utf-8"
+    codec = "utf-8"
     for raw in _raw_lines(file):
-        if raw is None or place.row_bytes + len(raw) > LONGEST_ROW:
+        if raw is None or position.row_bytes + len(raw) > MAX_ROW_BYTES:
             raise csv.Error  # as for a quotation mark that is never closed, which it mostly is
         size = len(raw)
-        told = raw if place.offset else raw.removeprefix(_BYTE_ORDER_MARK)
-        place.line += 1
-        place.offset += size
-        place.row_bytes += size
+        content = raw if position.offset else raw.removeprefix(_BYTE_ORDER_MARK)
+        position.line += 1
+        position.offset += size
+        position.row_bytes += size
         try:
-            text = told.decode(tried)
+            text = content.decode(codec)
         except UnicodeDecodeError:
-            if tried != "utf-8" or not (code_page := detect_code_page(file)):
+            if codec != "utf-8" or not (code_page := detect_code_page(file)):
                 raise
-            tried = code_page if encoding == "utf-8" else encoding
-            text = told.decode(tried)
+            codec = code_page if encoding == "utf-8" else encoding
+            text = content.decode(codec)
         yield text
 
 
@@ -129,7 +129,7 @@ def detect_code_page(file: BinaryIO) -> str:
 
     If any line is UTF-8 beyond ASCII, a line that is not is damaged, and no sign of a code page.
     """
-    place, sample = file.tell(), bytearray()
+    position, sample = file.tell(), bytearray()
     file.seek(0)
     try:
         for line in _raw_lines(file):
@@ -140,7 +140,7 @@ def detect_code_page(file: BinaryIO) -> str:
             if len(sample) < _SAMPLE_BYTES:
                 sample += line
     finally:
-        file.seek(place)
+        file.seek(position)
     return choose_code_page(bytes(sample)) if sample else ""
 
 
@@ -155,11 +155,11 @@ def _is_utf_8(line: bytes) -> bool:
 def _raw_lines(file: BinaryIO) -> Iterator[bytes | None]:
     """Yield lines with their ends; None for one that is too long for any row, and then no more."""
     rest = b""
-    while chunk := file.read(_CHUNK):
+    while chunk := file.read(_CHUNK_BYTES):
         lines = (rest + chunk).splitlines(keepends=True)  # of bytes: at CR, LF and CR LF only
         rest = lines.pop()  # it may go on, and a CR at its end may belong to an LF
         yield from lines
-        if len(rest) > LONGEST_ROW:
+        if len(rest) > MAX_ROW_BYTES:
             yield None
             return
     if rest:

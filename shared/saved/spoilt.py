@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-SPOILT: Final = re.compile(r"[0-9](?:[.,][0-9]+)?E\+[0-9]+|#(?:N/A|GETTING_DATA|[A-Z][A-Z0-9/]+[!?])|Err:5[0-9]{2}|##+")
+CELL_ERROR: Final = re.compile(r"[0-9](?:[.,][0-9]+)?E\+[0-9]+|#(?:N/A|GETTING_DATA|[A-Z][A-Z0-9/]+[!?])|Err:5[0-9]{2}|##+")
 """A long number cut short, a formula's error (``Err:502`` in LibreOffice), or a column that is too narrow."""
 
 NO_RESULT: Final = "#VALUE!"

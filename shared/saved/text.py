@@ -4,7 +4,7 @@ import codecs
 from pathlib import Path
 from typing import Final
 
-MARKS: Final = {codecs.BOM_UTF8: "utf-8", codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
+BYTE_ORDER_MARKS: Final = {codecs.BOM_UTF8: "utf-8", codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
 """Byte order marks and their encodings. PowerShell's ``>`` writes UTF-16."""
 
 
@@ -15,10 +15,10 @@ class NotTextError(ValueError):
         super().__init__("not text")
 
 
-def text_of(raw: bytes) -> str:
+def decode_text(raw: bytes) -> str:
     """Decode by the byte order mark, else as UTF-8, else as Windows-1252. Raises NotTextError."""
-    mark = next((mark for mark in MARKS if raw.startswith(mark)), b"")
-    for encoding in (MARKS[mark],) if mark else ("utf-8", "windows-1252"):
+    mark = next((mark for mark in BYTE_ORDER_MARKS if raw.startswith(mark)), b"")
+    for encoding in (BYTE_ORDER_MARKS[mark],) if mark else ("utf-8", "windows-1252"):
         try:
             text = raw[len(mark) :].decode(encoding)
         except UnicodeDecodeError:
@@ -31,4 +31,4 @@ def text_of(raw: bytes) -> str:
 
 def read_text(path: Path) -> str:
     r"""Return a file's text, each line's end as ``\n``. Raises OSError and NotTextError."""
-    return text_of(path.read_bytes()).replace("\r\n", "\n").replace("\r", "\n")
+    return decode_text(path.read_bytes()).replace("\r\n", "\n").replace("\r", "\n")

@@ -3,7 +3,7 @@
 from typing import Final
 from unicodedata import normalize
 
-_PLAIN: Final = str.maketrans(
+_ASCII_EQUIVALENTS: Final = str.maketrans(
     {
         "\u2018": "'", "\u2019": "'", "\u02bc": "'", "\u201c": '"', "\u201d": '"', "\u2010": "-", "\u2011": "-",
         "\u00a0": " ", "\u202f": " ", "\u200b": "", "\ufeff": "",
@@ -11,6 +11,6 @@ _PLAIN: Final = str.maketrans(
 )  # fmt: skip
 
 
-def plain(text: str) -> str:
+def normalise_typography(text: str) -> str:
     """Replace typographic quotes, hyphens and spaces with ASCII ones, and compose accents (NFC)."""
-    return text if text.isascii() else normalize("NFC", text.translate(_PLAIN)).strip()
+    return text if text.isascii() else normalize("NFC", text.translate(_ASCII_EQUIVALENTS)).strip()

@@ -17,9 +17,9 @@ from shared.saved.xlsx.cells import SheetHandler, SheetRow
 from shared.saved.xlsx.package import Package
 from shared.saved.xlsx.values import ValueConverter
 
-MOST_BYTES: Final = 32 * 1024 * 1024
+MAX_FILE_BYTES: Final = 32 * 1024 * 1024
 """The maximum file size."""
-MOST_UNPACKED: Final = 256 * 1024 * 1024
+MAX_UNPACKED_BYTES: Final = 256 * 1024 * 1024
 """Bytes of the parts that are read."""
 MAX_TEXT_BYTES: Final = 128 * 1024 * 1024
 """Of all cells together. A shared string counts each time that it is used."""
@@ -27,8 +27,8 @@ MAX_TEXT_BYTES: Final = 128 * 1024 * 1024
 _CACHE_BYTES: Final = 32 * 1024 * 1024
 _CACHE_WORKBOOKS: Final = 16
 _BLOCK_BYTES: Final = 64 * 1024
-_ZIP: Final = b"PK\x03\x04"
-_OLD: Final = b"\xd0\xcf\x11\xe0"
+_ZIP_SIGNATURE: Final = b"PK\x03\x04"
+_OLE_SIGNATURE: Final = b"\xd0\xcf\x11\xe0"
 """File signatures: current workbooks, and legacy or password-protected ones."""
 _DAMAGED: Final = (zipfile.BadZipFile, zlib.error, ExpatError, RuntimeError, EOFError, ValueError, LookupError, OSError)
 """Raised for bad content. OSError is no disk fault here: the file is in memory by then."""
@@ -39,7 +39,7 @@ _DECODER: Final = msgspec.json.Decoder(SheetRow)
 
 def is_workbook(head: bytes) -> bool:
     """Tell by its first bytes whether a file is one."""
-    return head.startswith((_ZIP, _OLD))
+    return head.startswith((_ZIP_SIGNATURE, _OLE_SIGNATURE))
 
 
 class Sheet:
@@ -84,18 +84,18 @@ class Sheet:
 
 _cache: Final[dict[tuple[int, ...], tuple[Sheet, ...]]] = {}
 """Workbooks that were read last, the newest at the end: files are split in turns, and opened again for each."""
-_reading: Final = threading.Lock()
+_unpack_lock: Final = threading.Lock()
 """Only one workbook is unpacked at a time, so that the peaks of two do not add up."""
 
 
-def sheets_of(file: BinaryIO) -> tuple[Sheet, ...]:
+def read_sheets(file: BinaryIO) -> tuple[Sheet, ...]:
     """Return the visible sheets. Raises UnreadableFileError (L007, L008); OSError propagates."""
     identity = _identify(file)
     if sheets := _cache.get(identity):  # without waiting for another workbook to be unpacked
         return sheets
-    with _reading:
+    with _unpack_lock:
         file.seek(0)
-        sheets = _cache.get(identity) or _read_book(file.read(MOST_BYTES + 1))
+        sheets = _cache.get(identity) or _read_book(file.read(MAX_FILE_BYTES + 1))
         if identity:
             _trim_cache()
             _cache[identity] = sheets
@@ -120,14 +120,14 @@ def _identify(file: BinaryIO) -> tuple[int, ...]:
 
 
 def _read_book(content: bytes) -> tuple[Sheet, ...]:
-    if len(content) > MOST_BYTES:
-        raise UnreadableFileError(LmsCode.L008, 1, f"the workbook has more than {MOST_BYTES >> 20} MiB")
-    if content.startswith(_OLD):
+    if len(content) > MAX_FILE_BYTES:
+        raise UnreadableFileError(LmsCode.L008, 1, f"the workbook has more than {MAX_FILE_BYTES >> 20} MiB")
+    if content.startswith(_OLE_SIGNATURE):
         message = "this is an old workbook (.xls), or one with a password; save it as .xlsx without one"
         raise UnreadableFileError(LmsCode.L007, 1, message)
     try:
         with zipfile.ZipFile(io.BytesIO(content)) as archive:
-            package = Package(archive, MOST_UNPACKED)
+            package = Package(archive, MAX_UNPACKED_BYTES)
             contents = package.read_contents()
             converter = ValueConverter(package, contents, MAX_TEXT_BYTES)
             sheets: list[Sheet] = []

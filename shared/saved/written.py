@@ -6,11 +6,11 @@ from typing import Any, Final
 
 import yaml
 
-Place = tuple[int | str, ...]
+KeyPath = tuple[int | str, ...]
 """The path to a setting: keys and list indexes."""
 
 
-class NoYamlError(ValueError):
+class InvalidYamlError(ValueError):
     """The text is not valid YAML. The message gives the location but no content, which may be secret."""
 
     def __init__(self, text: str, line: int) -> None:
@@ -20,24 +20,24 @@ class NoYamlError(ValueError):
         """From 1; 0 when it is not known."""
 
 
-class Lines:
+class LineMap:
     """Maps each setting to its line. A missing setting maps to the start of its section."""
 
-    def __init__(self, found: Iterable[tuple[Place, int]] = ()) -> None:
-        self._found = dict(found)
+    def __init__(self, entries: Iterable[tuple[KeyPath, int]] = ()) -> None:
+        self._line_by_path = dict(entries)
 
-    def of(self, place: Place) -> int:
+    def line_of(self, path: KeyPath) -> int:
         """Return the line, from 1; 0 when not even the section is there."""
-        while place and place not in self._found:
-            place = place[:-1]
-        return self._found.get(place, 0)
+        while path and path not in self._line_by_path:
+            path = path[:-1]
+        return self._line_by_path.get(path, 0)
 
 
 @dataclass(frozen=True, slots=True)
-class Repeated:
+class DuplicateKey:
     """A key that appears twice in one section."""
 
-    place: Place
+    place: KeyPath
     first: int
     line: int
     in_list: bool
@@ -54,21 +54,21 @@ class Repeated:
         return f"Keep one{', or begin the second entry with a dash' if self.in_list else ''}."
 
 
-class Written:
+class YamlDocument:
     """A parsed YAML document."""
 
     def __init__(self, loader: yaml.SafeLoader | yaml.BaseLoader) -> None:
         self._node = loader.get_single_node()
         # Looked for first: what is merged from elsewhere becomes keys of the section.
-        self.repeated: Final = tuple(_repeated((), self._node, set())) if self._node else ()
-        self.said: Any = loader.construct_document(self._node) if self._node else None
+        self.duplicates: Final = tuple(_find_duplicates((), self._node, set())) if self._node else ()
+        self.data: Any = loader.construct_document(self._node) if self._node else None
 
-    def lines(self) -> Lines:
+    def lines(self) -> LineMap:
         """Return the line of each setting."""
-        return Lines(_lines((), self._node, set()) if self._node else ())
+        return LineMap(_walk_lines((), self._node, set()) if self._node else ())
 
 
-class _AsWritten(yaml.SafeLoader):
+class _StringLoader(yaml.SafeLoader):
     """A loader that resolves only strings and nulls.
 
     YAML 1.1 would read the VPD 012 as 10, the cut-off 18:00 as 1080 and the certification NO as false. The schema
@@ -81,63 +81,63 @@ class _AsWritten(yaml.SafeLoader):
     }
 
 
-def read_yaml(text: str, *, blanks: bool = False) -> Written:
+def read_yaml(text: str, *, blanks: bool = False) -> YamlDocument:
     """Parse YAML. With ``blanks``, an empty value is an empty string instead of None. Raises InvalidYamlError."""
     try:
-        return Written((yaml.BaseLoader if blanks else _AsWritten)(text))
+        return YamlDocument((yaml.BaseLoader if blanks else _StringLoader)(text))
     except yaml.reader.ReaderError as error:
         line = text.count("\n", 0, error.position) + 1
-        raise NoYamlError(f"line {line} holds a control character", line) from None
+        raise InvalidYamlError(f"line {line} holds a control character", line) from None
     except yaml.MarkedYAMLError as error:
-        raise _explained(error, text.splitlines()) from None
+        raise _describe_error(error, text.splitlines()) from None
 
 
-def _explained(error: yaml.MarkedYAMLError, lines: list[str]) -> NoYamlError:
+def _describe_error(error: yaml.MarkedYAMLError, lines: list[str]) -> InvalidYamlError:
     marks = [mark for mark in (error.problem_mark, error.context_mark) if mark]
     for mark in marks:
-        written = lines[mark.line] if mark.line < len(lines) else ""
-        if "\t" in written[: len(written) - len(written.lstrip())]:
-            return NoYamlError(f"line {mark.line + 1} is indented with a tab; use blanks", mark.line + 1)
+        source_line = lines[mark.line] if mark.line < len(lines) else ""
+        if "\t" in source_line[: len(source_line) - len(source_line.lstrip())]:
+            return InvalidYamlError(f"line {mark.line + 1} is indented with a tab; use blanks", mark.line + 1)
     if not marks:
-        return NoYamlError("it cannot be understood", 0)
-    return NoYamlError(f"look at line {marks[0].line + 1}, column {marks[0].column + 1}", marks[0].line + 1)
+        return InvalidYamlError("it cannot be understood", 0)
+    return InvalidYamlError(f"look at line {marks[0].line + 1}, column {marks[0].column + 1}", marks[0].line + 1)
 
 
-def _lines(place: Place, node: yaml.Node, seen: set[int]) -> Iterator[tuple[Place, int]]:
+def _walk_lines(path: KeyPath, node: yaml.Node, seen: set[int]) -> Iterator[tuple[KeyPath, int]]:
     """Yield the line of each setting. What is repeated by an alias is looked at once: it may repeat itself."""
     if id(node) in seen:
         return
     seen.add(id(node))
-    yield place, node.start_mark.line + 1
-    for key, below, value in _below(place, node):
-        yield from _lines(below, value, seen)
+    yield path, node.start_mark.line + 1
+    for key, child_path, value in _children(path, node):
+        yield from _walk_lines(child_path, value, seen)
         if key is not None:
-            yield below, key.start_mark.line + 1
+            yield child_path, key.start_mark.line + 1
 
 
-def _repeated(place: Place, node: yaml.Node, seen: set[int]) -> Iterator[Repeated]:
+def _find_duplicates(path: KeyPath, node: yaml.Node, seen: set[int]) -> Iterator[DuplicateKey]:
     """Yield the first repeated key of each section."""
     if id(node) in seen:
         return
     seen.add(id(node))
     keys: dict[str, int] = {}
-    told = False
-    for key, below, value in _below(place, node):
+    reported = False
+    for key, child_path, value in _children(path, node):
         if key is not None and not key.tag.endswith(":merge"):
             line = key.start_mark.line + 1
-            if key.value in keys and not told:
-                told = True
-                yield Repeated(below, keys[key.value], line, bool(place) and isinstance(place[-1], int))
+            if key.value in keys and not reported:
+                reported = True
+                yield DuplicateKey(child_path, keys[key.value], line, bool(path) and isinstance(path[-1], int))
             keys[key.value] = line
-        yield from _repeated(below, value, seen)
+        yield from _find_duplicates(child_path, value, seen)
 
 
-def _below(place: Place, node: yaml.Node) -> Iterator[tuple[yaml.ScalarNode | None, Place, yaml.Node]]:
+def _children(path: KeyPath, node: yaml.Node) -> Iterator[tuple[yaml.ScalarNode | None, KeyPath, yaml.Node]]:
     """Yield what a section or list holds, with its key if it has one."""
     if isinstance(node, yaml.MappingNode):
         for key, value in node.value:
             if isinstance(key, yaml.ScalarNode):
-                yield key, (*place, key.value), value
+                yield key, (*path, key.value), value
     elif isinstance(node, yaml.SequenceNode):
         for number, value in enumerate(node.value):
-            yield None, (*place, number), value
+            yield None, (*path, number), value

@@ -11,36 +11,36 @@ import structlog
 
 from shared.errors import ConfigurationError
 from shared.service.component import Build, Component, Context
-from shared.service.loops import Loops
-from shared.service.measuring import measuring
-from shared.settings.follower import Follower
-from shared.transient import code_of, is_transient
+from shared.service.loops import ServiceLoops
+from shared.service.measuring import create_metrics_task
+from shared.settings.follower import ConfigSource
+from shared.transient import get_error_code, is_transient
 
-PAUSE: Final = 0.2
+RETRY_DELAY_SECONDS: Final = 0.2
 """The delay before checking the settings again after a database error."""
 
-Show = Callable[[Component, Loops], None]
+InstallRoutes = Callable[[Component, ServiceLoops], None]
 """Replaces the HTTP routes with those of a rebuilt component."""
 
 log = structlog.get_logger(__name__)
 
 
-class AtWork:
+class ServiceReloader:
     """Runs a service's component with the active settings, and rebuilds it when they change."""
 
-    def __init__(self, build: Build, context: Context, follower: Follower, every: float, show: Show) -> None:
+    def __init__(self, build: Build, context: Context, follower: ConfigSource, interval_seconds: float, install_routes: InstallRoutes) -> None:
         self._build = build
         self._context = context
         self._follower = follower
-        self._every = every
-        self._show = show
-        self._loops: Loops | None = None
+        self._interval_seconds = interval_seconds
+        self._install_routes = install_routes
+        self._loops: ServiceLoops | None = None
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
         """Run until the context exits. Raises ConfigurationError if the component cannot be built."""
-        self._change_over()
-        task = asyncio.create_task(self._follow(), name="settings")
+        self._rebuild()
+        task = asyncio.create_task(self._watch_settings(), name="settings")
         try:
             yield
         finally:
@@ -52,39 +52,39 @@ class AtWork:
         if self._loops is not None:
             self._loops.wake()
 
-    async def _follow(self) -> None:
+    async def _watch_settings(self) -> None:
         try:
             while loops := self._loops:
                 async with loops.running():
-                    await self._follower.changed()
-                    while not self._changes_over():
-                        await self._follower.changed()
+                    await self._follower.wait_for_change()
+                    while not self._try_rebuild():
+                        await self._follower.wait_for_change()
         except Exception:
             log.exception("loop ended", job="settings")
             signal.raise_signal(signal.SIGTERM)  # as for any other loop: exit rather than run half-dead
             raise
 
-    def _changes_over(self) -> bool:
+    def _try_rebuild(self) -> bool:
         try:
-            self._change_over()
+            self._rebuild()
         except ConfigurationError as error:
             # Each trust's section was already validated; this error is in shared settings, such as the console's.
             log.error("settings not taken up", code=error.code)  # noqa: TRY400 - the sentence stands in the settings' faults
             return False
         return True
 
-    def _change_over(self) -> None:
+    def _rebuild(self) -> None:
         """Rebuild the component. The previous one keeps running until the caller stops it."""
         config = self._follower.config
         component = self._build(replace(self._context, config=config))
-        figures = measuring(component, self._context.broker, config.trusts)
-        component = replace(component, jobs=(*component.jobs, figures))
-        known = None if self._follower.fixed else frozenset(trust.vpd for trust in config.known)
-        self._loops = Loops(component, self._every, self._current, known)
+        metrics_task = create_metrics_task(component, self._context.broker, config.trusts)
+        component = replace(component, jobs=(*component.jobs, metrics_task))
+        known = None if self._follower.is_static else frozenset(trust.vpd for trust in config.known)
+        self._loops = ServiceLoops(component, self._interval_seconds, self._wait_for_current_settings, known)
         component.work.metrics.clear_trust_gauges()
-        self._show(component, self._loops)
+        self._install_routes(component, self._loops)
 
-    async def _current(self) -> None:
+    async def _wait_for_current_settings(self) -> None:
         """Wait until the settings are current. If they are stale, the waiting consumer is about to be replaced."""
         while True:
             try:
@@ -93,5 +93,5 @@ class AtWork:
             except Exception as error:
                 if not is_transient(error):
                     raise
-                log.warning("settings wait", code=code_of(error))
-            await asyncio.sleep(PAUSE)
+                log.warning("settings wait", code=get_error_code(error))
+            await asyncio.sleep(RETRY_DELAY_SECONDS)

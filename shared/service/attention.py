@@ -6,7 +6,7 @@ from datetime import datetime
 
 from fastapi import APIRouter, HTTPException
 
-from shared.attention.matters import Matter, What
+from shared.attention.matters import Issue, IssueKind
 from shared.config import TrustConfig
 from shared.contracts import common
 from shared.json_types import Json
@@ -14,14 +14,14 @@ from shared.service.component import Component
 from shared.service.routing import Vpd, handle
 
 
-async def matters_of(component: Component, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:
+async def collect_service_issues(component: Component, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
     """Return a service's issues, including late scheduled steps."""
     async with component.work.reading() as connection:
-        found = await component.attention(connection, trusts, now)
+        issues = await component.attention(connection, trusts, now)
     served = {trust.vpd for trust in trusts}
     late = component.nights.late if component.nights else {}
-    steps = (Matter(vpd, What.STEP_LATE, number, step) for (vpd, step), number in late.items() if vpd in served)
-    return [one for one in (*found, *steps) if one.number]
+    steps = (Issue(vpd, IssueKind.STEP_LATE, number, step) for (vpd, step), number in late.items() if vpd in served)
+    return [issue for issue in (*issues, *steps) if issue.number]
 
 
 def make_attention_router(component: Component, trusts: Callable[[], Sequence[TrustConfig]]) -> APIRouter:
@@ -29,7 +29,7 @@ def make_attention_router(component: Component, trusts: Callable[[], Sequence[Tr
     router = APIRouter(tags=["attention"])
 
     async def collect_issues(selected: Sequence[TrustConfig]) -> list[Json]:
-        return [asdict(issue) for issue in await matters_of(component, selected, component.work.clock.now())]
+        return [asdict(issue) for issue in await collect_service_issues(component, selected, component.work.clock.now())]
 
     @handle(router, common.LIST_ALL_ISSUES)
     async def list_all_issues() -> list[Json]:

@@ -16,7 +16,7 @@ from fastapi import HTTPException, Request
 from shared.audit import AuditEntry, Outcome
 from shared.contracts.base import RequestModel
 from shared.contracts.operation import Audit
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.service.component import Component
 from shared.service.credentials import WHO_HEADER, get_credential
 from shared.service.request_context import REQUEST_HEADER, get_request, use_request
@@ -111,7 +111,7 @@ def _clean(text: str, max_length: int = MAX_NAME_LENGTH) -> str:
     return text[:max_length].replace("\0", "\ufffd").encode(errors="replace").decode()
 
 
-async def _add_to_outbox(work: Work, entry: AuditEntry) -> None:
+async def _add_to_outbox(work: UnitOfWorkFactory, entry: AuditEntry) -> None:
     """Leave publishing to the outbox sweep, so that a request never waits for the broker."""
     async with work.engine.begin() as connection:
         await work.outbox.add(connection, [entry.to_message()])

@@ -12,20 +12,20 @@ from fastapi import APIRouter
 from sqlalchemy.ext.asyncio import AsyncConnection
 from starlette.types import ASGIApp
 
-from shared.attention.matters import Matter
+from shared.attention.matters import Issue
 from shared.audit import AuditEntry
 from shared.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
-from shared.db.engine import Reader
-from shared.db.unit import Work
+from shared.db.engine import TrustReader
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.broker import Broker
 from shared.messaging.consumer import Consumer
-from shared.metrics.snapshot import Reading
-from shared.nights.runner import Nights
-from shared.retelling.retelling import Retelling
+from shared.metrics.snapshot import GaugeReading
+from shared.nights.runner import Scheduler
+from shared.retelling.retelling import StateRepublisher
 
 
-async def _nothing() -> None:
+async def _release_nothing() -> None:
     """Do nothing: there are no resources to release."""
 
 
@@ -34,10 +34,10 @@ class Context:
     """Everything a service is built from."""
 
     config: BridgeConfig
-    work: Work
+    work: UnitOfWorkFactory
     broker: Broker
     clock: Clock
-    reader: Reader
+    reader: TrustReader
     files: Path
     archive: Path
     embedded: bool = field(kw_only=True)
@@ -59,7 +59,7 @@ class Context:
 
 
 @dataclass(frozen=True, slots=True)
-class Job:
+class BackgroundTask:
     """Background work that is not caused by a message. ``run`` returns how much it did, zero when idle."""
 
     name: str
@@ -72,18 +72,18 @@ class Job:
     """Whether it polls less often: for time-driven work that is not urgent."""
 
 
-Attention = Callable[[AsyncConnection, Sequence[TrustConfig], datetime], Awaitable[Sequence[Matter]]]
+IssueReader = Callable[[AsyncConnection, Sequence[TrustConfig], datetime], Awaitable[Sequence[Issue]]]
 """Returns a service's issues for these trusts at the given time."""
 
-Figures = Callable[[AsyncConnection, Sequence[TrustConfig], datetime], Awaitable[Reading]]
+MetricsReader = Callable[[AsyncConnection, Sequence[TrustConfig], datetime], Awaitable[GaugeReading]]
 """Reads additional metrics for these trusts."""
 
 
-async def _no_matters(*_: object) -> Sequence[Matter]:
+async def _no_issues(*_: object) -> Sequence[Issue]:
     return ()
 
 
-async def _no_figures(*_: object) -> Reading:
+async def _no_metrics(*_: object) -> GaugeReading:
     return {}
 
 
@@ -92,19 +92,19 @@ class Component:
     """A service, built but not running."""
 
     name: str
-    work: Work
+    work: UnitOfWorkFactory
     consumers: tuple[Consumer, ...] = ()
-    jobs: tuple[Job, ...] = ()
-    on_demand: tuple[Job, ...] = ()
+    jobs: tuple[BackgroundTask, ...] = ()
+    on_demand: tuple[BackgroundTask, ...] = ()
     """Tasks that run on request instead of on a schedule, as in one-shot mode."""
-    nights: Nights | None = None
+    nights: Scheduler | None = None
     """The scheduler of its nightly steps, which runs as one of the tasks."""
-    retelling: Retelling | None = None
+    retelling: StateRepublisher | None = None
     """Republishes its state after the broker has lost messages; runs as one of the tasks."""
-    attention: Attention = _no_matters
-    figures: Figures = _no_figures
+    attention: IssueReader = _no_issues
+    figures: MetricsReader = _no_metrics
     build_router: Callable[[], APIRouter] = APIRouter
-    leave: Callable[[], Awaitable[None]] = _nothing
+    leave: Callable[[], Awaitable[None]] = _release_nothing
     """Releases the resources that tasks hold between runs, after they have stopped."""
     guard: Callable[..., Any] | None = None
     """A FastAPI dependency that decides who may use the router, in place of the check of the one token."""

@@ -7,13 +7,13 @@ from fastapi import FastAPI
 
 from shared.config import TrustConfig
 from shared.contracts.operation import READ_TIMEOUT_SECONDS
-from shared.db.engine import Reader
+from shared.db.engine import TrustReader
 from shared.network.http_client import create_internal_client
 from shared.service.component import Component
 from shared.service.web import create_api_router
 
 
-def connect_in_process(component: Component, reader: Reader, trusts: Sequence[TrustConfig]) -> httpx2.AsyncClient:
+def connect_in_process(component: Component, reader: TrustReader, trusts: Sequence[TrustConfig]) -> httpx2.AsyncClient:
     """Return an HTTP client for a component's API. No token is needed: the caller's credential stays in use."""
     app = FastAPI(openapi_url=None)
     app.include_router(create_api_router(component, reader, lambda: trusts))

@@ -7,25 +7,25 @@ from typing import Final
 
 import structlog
 
-from shared.attention.figures import figures_of
+from shared.attention.figures import build_issue_gauges
 from shared.config import TrustConfig
 from shared.messaging.broker import Broker
-from shared.service.attention import matters_of
-from shared.service.component import Component, Job
-from shared.transient import code_of, is_transient
+from shared.service.attention import collect_service_issues
+from shared.service.component import Component, BackgroundTask
+from shared.transient import get_error_code, is_transient
 
-JOB: Final = "figures"
+TASK_NAME: Final = "figures"
 
-EVERY: Final = 60.0
+COLLECT_INTERVAL_SECONDS: Final = 60.0
 """Seconds between collections."""
 
-PATIENCE: Final = 20.0
+COLLECT_TIMEOUT_SECONDS: Final = 20.0
 """The time limit for each kind of metric, to avoid adding load to a busy database."""
 
 log = structlog.get_logger(__name__)
 
 
-class Measuring:
+class MetricsCollector:
     """Collects one service's metrics: issues, outbox and consumed queues."""
 
     def __init__(self, component: Component, broker: Broker, trusts: Sequence[TrustConfig]) -> None:
@@ -33,7 +33,7 @@ class Measuring:
         self._metrics = component.work.metrics
         self._broker = broker
         self._trusts = trusts
-        self._next = 0.0
+        self._next_due = 0.0
         # Alerts take this series as the sign that the service is up, so it exists before the first reading.
         self._metrics.outbox_rows.labels(component.name)
         self._kinds = {
@@ -45,25 +45,25 @@ class Measuring:
 
     async def run(self) -> int:
         """Collect every kind of metric when due. A kind that fails keeps its last values and does not block others."""
-        if time.monotonic() < self._next:
+        if time.monotonic() < self._next_due:
             return 0
         for kind, read in self._kinds.items():
             try:
-                async with asyncio.timeout(PATIENCE):
+                async with asyncio.timeout(COLLECT_TIMEOUT_SECONDS):
                     await read()
             except Exception as error:  # noqa: BLE001 - a figure is no reason to call the service unready
-                tell = log.warning if is_transient(error) else log.exception
-                tell("figures not read", kind=kind, code=code_of(error))
+                log_failure = log.warning if is_transient(error) else log.exception
+                log_failure("figures not read", kind=kind, code=get_error_code(error))
                 self._metrics.figures_unread.labels(self._component.name, kind).set(1)
             else:
                 self._metrics.figures_unread.labels(self._component.name, kind).set(0)
-        self._next = time.monotonic() + EVERY
+        self._next_due = time.monotonic() + COLLECT_INTERVAL_SECONDS
         return 0
 
     async def _read_outbox(self) -> None:
         outbox, name = self._component.work.outbox, self._component.name
-        self._metrics.outbox_rows.labels(name).set(await outbox.waiting())
-        self._metrics.outbox_seconds.labels(name).set(await outbox.age())
+        self._metrics.outbox_rows.labels(name).set(await outbox.count_unpublished())
+        self._metrics.outbox_seconds.labels(name).set(await outbox.get_oldest_age())
 
     async def _read_queues(self) -> None:
         for consumer in self._component.consumers:
@@ -73,7 +73,7 @@ class Measuring:
 
     async def _read_attention(self) -> None:
         now = self._component.work.clock.now()
-        self._metrics.snapshots.replace_values(figures_of(await matters_of(self._component, self._trusts, now), now))
+        self._metrics.snapshots.replace_values(build_issue_gauges(await collect_service_issues(self._component, self._trusts, now), now))
 
     async def _read_night(self) -> None:
         component = self._component
@@ -83,6 +83,6 @@ class Measuring:
             )
 
 
-def measuring(component: Component, broker: Broker, trusts: Sequence[TrustConfig]) -> Job:
+def create_metrics_task(component: Component, broker: Broker, trusts: Sequence[TrustConfig]) -> BackgroundTask:
     """Return the background task that collects a service's metrics."""
-    return Job(JOB, Measuring(component, broker, trusts).run)
+    return BackgroundTask(TASK_NAME, MetricsCollector(component, broker, trusts).run)

@@ -14,28 +14,28 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.exc import TimeoutError as PoolTimeoutError
 
 from shared.config import BridgeConfig
-from shared.db.engine import Reader, make_engine
-from shared.db.unit import Work
+from shared.db.engine import TrustReader, make_engine
+from shared.db.unit import UnitOfWorkFactory
 from shared.errors import ConfigurationError, DatabaseRefusedError, StorageUnavailableError, TransientError
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.network.tls import describe_failure, find_verification_error
-from shared.service.at_work import AtWork
+from shared.service.at_work import ServiceReloader
 from shared.service.component import Build, Component, Context
-from shared.service.loops import Loops
+from shared.service.loops import ServiceLoops
 from shared.service.public_port import PublicPortMiddleware, create_public_filter
 from shared.service.server import bind_ports
-from shared.service.web import Waking, make_face
+from shared.service.web import WakeTasksMiddleware, create_http_app
 from shared.settings.environment import Settings, load_settings
-from shared.settings.first import refuse_the_hopeless
-from shared.settings.follower import FileFollower, Fixed
+from shared.settings.first import require_usable_config
+from shared.settings.follower import FileConfigSource, StaticConfigSource
 from shared.telemetry import configure_logging
 from shared.tracing.tracer import TRACER
-from shared.transient import code_of, is_transient, reason, sqlstate
+from shared.transient import get_error_code, is_transient, classify_error, get_sqlstate
 
-START_SECONDS: Final = 120
+STARTUP_TIMEOUT_SECONDS: Final = 120
 """How long a service waits at start-up for its database and broker before exiting to be restarted."""
 
-LANES: Final = 2
+CONSUMER_CONCURRENCY: Final = 2
 """Batches in flight per busy consumer: one is processed while the other waits for the database and broker."""
 
 log = structlog.get_logger(__name__)
@@ -46,8 +46,8 @@ def serve(name: str, build: Build) -> None:
     try:
         settings = load_settings()
         configure_logging(name, settings.log_level)
-        TRACER.begin(name, settings.tracing)
-        refuse_the_hopeless(settings)
+        TRACER.start(name, settings.tracing)
+        require_usable_config(settings)
         app = make_app(name, build, settings)
         server = uvicorn.Server(uvicorn.Config(app, log_config=None, access_log=False))
         with bind_ports(settings.host, filter(None, (settings.port, settings.public_port))) as sockets:
@@ -66,13 +66,13 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
     engine = make_engine(settings.database_url, name=f"esrbridge-{name}")
     broker = RabbitBroker(settings.broker_url)
     clock = settings.clock()
-    follower = Fixed(config) if config else FileFollower(settings.config, engine, settings.scan_seconds)
+    follower = StaticConfigSource(config) if config else FileConfigSource(settings.config, engine, settings.scan_seconds)
     context = Context(
         config=follower.config,
-        work=Work(name, engine, broker, clock),
+        work=UnitOfWorkFactory(name, engine, broker, clock),
         broker=broker,
         clock=clock,
-        reader=Reader(engine, name),
+        reader=TrustReader(engine, name),
         files=settings.files,
         archive=settings.archive,
         settle_seconds=settings.settle_seconds,
@@ -80,34 +80,34 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
         embedded=False,
         every_record=settings.every_record,
         api_token=settings.api_token,
-        lanes=LANES,
+        lanes=CONSUMER_CONCURRENCY,
         faults=lambda: follower.faults,
         removals=lambda: follower.removals,
     )
 
-    def show(component: Component, loops: Loops) -> None:
+    def install_routes(component: Component, loops: ServiceLoops) -> None:
         """Replace the routes with those of the rebuilt component. In-flight requests keep the old ones."""
-        face = make_face(context, component, loops, follower, settings.api_token)
-        app.router.routes = face.routes
-        app.state.is_public = create_public_filter(component, face.routes)
+        http_app = create_http_app(context, component, loops, follower, settings.api_token)
+        app.router.routes = http_app.routes
+        app.state.is_public = create_public_filter(component, http_app.routes)
 
-    at_work = AtWork(build, context, follower, settings.scan_seconds, show)
+    reloader = ServiceReloader(build, context, follower, settings.scan_seconds, install_routes)
 
     @asynccontextmanager
     async def lifespan(_: FastAPI) -> AsyncIterator[None]:
         try:
             await _wait_for_backends(context)
-            await follower.begin()
-            async with at_work.running():
+            await follower.load()
+            async with reloader.running():
                 log.info("started", port=settings.port)
                 yield
         finally:
             await broker.stop()
             await engine.dispose()
-            await asyncio.to_thread(TRACER.end)
+            await asyncio.to_thread(TRACER.stop)
 
     app = FastAPI(title=f"ESR Bridge: {name}", lifespan=lifespan, openapi_url=None)
-    app.add_middleware(Waking, wake=at_work.wake)
+    app.add_middleware(WakeTasksMiddleware, wake=reloader.wake)
     if settings.public_port is not None:
         app.add_middleware(
             PublicPortMiddleware,
@@ -115,23 +115,23 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
             is_public=lambda scope: app.state.is_public(scope),  # noqa: PLW0108 - replaced with the routes
         )
     for kind in (DBAPIError, PoolTimeoutError, TransientError, OSError):
-        app.add_exception_handler(kind, _explain)
+        app.add_exception_handler(kind, _handle_backend_error)
     return app
 
 
-async def _explain(_: Request, error: Exception) -> Response:
+async def _handle_backend_error(_: Request, error: Exception) -> Response:
     """Return 503 for an unavailable dependency or 422 for an unstorable value. Re-raise anything else."""
     if is_transient(error):
         what = "disk is full or" if isinstance(error, StorageUnavailableError) else "database or the broker is"
-        return JSONResponse({"detail": f"the {what} away; try again later", "code": code_of(error)}, 503)
-    if sqlstate(error).startswith("22"):  # PostgreSQL's class "data exception": a NUL in a text, a number out of range
+        return JSONResponse({"detail": f"the {what} away; try again later", "code": get_error_code(error)}, 503)
+    if get_sqlstate(error).startswith("22"):  # PostgreSQL's class "data exception": a NUL in a text, a number out of range
         return JSONResponse({"detail": "a value holds something that cannot be stored"}, 422)
     raise error
 
 
 async def _wait_for_backends(context: Context) -> None:
     """Wait for the database and broker, so that a slow dependency does not crash the service."""
-    deadline = asyncio.get_running_loop().time() + START_SECONDS
+    deadline = asyncio.get_running_loop().time() + STARTUP_TIMEOUT_SECONDS
     while True:
         try:
             async with context.work.reading() as connection:
@@ -139,17 +139,17 @@ async def _wait_for_backends(context: Context) -> None:
             await context.broker.start()
         except Exception as error:
             # Fail fast on bad credentials, while the person starting the service is still watching.
-            hopeless = reason(error) in {None, DatabaseRefusedError}
-            if hopeless or asyncio.get_running_loop().time() > deadline:
-                log.exception("cannot start", code=_first_cause(error))
+            is_permanent = classify_error(error) in {None, DatabaseRefusedError}
+            if is_permanent or asyncio.get_running_loop().time() > deadline:
+                log.exception("cannot start", code=_root_cause(error))
                 raise
-            log.warning("waiting for database and broker", code=code_of(error), error=describe_failure(error))
+            log.warning("waiting for database and broker", code=get_error_code(error), error=describe_failure(error))
             await asyncio.sleep(1)
         else:
             return
 
 
-def _first_cause(error: BaseException) -> str:
+def _root_cause(error: BaseException) -> str:
     """Return the root cause's class name: "InvalidPasswordError" helps an operator, "DBAPIError" does not."""
     if find_verification_error(error):
         return describe_failure(error)

@@ -70,14 +70,14 @@ def load_settings() -> Settings:
     """Read settings from environment and secret files. Raises ConfigurationError naming every faulty setting."""
     check_ca_file()
     try:
-        return Settings(**_from_files(Path(os.environ.get("ESRBRIDGE_SECRETS_DIR", "/run/secrets"))))
+        return Settings(**_read_secret_files(Path(os.environ.get("ESRBRIDGE_SECRETS_DIR", "/run/secrets"))))
     except ValidationError as error:
         raise ConfigurationError(f"settings (ESRBRIDGE_*): {explain(error)}") from None  # the cause repeats the values
 
 
-def _from_files(folder: Path) -> dict[str, Any]:
+def _read_secret_files(folder: Path) -> dict[str, Any]:
     """Read the settings that the environment does not set from secret files."""
     files = {path.name.lower(): path for path in folder.iterdir() if path.is_file()} if folder.is_dir() else {}
-    said = {name.lower() for name in os.environ}
+    environment_names = {name.lower() for name in os.environ}
     names = {f"esrbridge_{field}": field for field in Settings.model_fields}
-    return {field: read_key(files[name]).strip() for name, field in names.items() if name in files.keys() - said}
+    return {field: read_key(files[name]).strip() for name, field in names.items() if name in files.keys() - environment_names}

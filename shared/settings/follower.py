@@ -18,18 +18,18 @@ from shared.config import BridgeConfig
 from shared.config.reading import read_settings
 from shared.errors import ConfigurationError
 from shared.settings import store
-from shared.settings.parts import Parts, config_of, parts_of
+from shared.settings.parts import Parts, build_config, split_config
 from shared.settings.syncing import ConfigSynchroniser
-from shared.settings.watching import Marks, marks_of, secret_files
-from shared.transient import code_of, is_transient
+from shared.settings.watching import FileSignatures, read_signatures, secret_files
+from shared.transient import get_error_code, is_transient
 
 log = structlog.get_logger(__name__)
 
 
-class Follower(Protocol):
+class ConfigSource(Protocol):
     """The source of a process's configuration."""
 
-    fixed: bool
+    is_static: bool
     """Whether the configuration never changes."""
 
     config: BridgeConfig
@@ -38,7 +38,7 @@ class Follower(Protocol):
     removals: Mapping[str, datetime]
     """When each trust was removed that has neither returned nor been purged."""
 
-    async def begin(self) -> None:
+    async def load(self) -> None:
         """Load the active configuration. Raises ConfigurationError if there is none."""
         ...
 
@@ -46,136 +46,136 @@ class Follower(Protocol):
         """Return whether ``config`` is still the active configuration."""
         ...
 
-    async def changed(self) -> None:
+    async def wait_for_change(self) -> None:
         """Wait until the configuration or a secret changes, and update ``config``."""
         ...
 
 
-class Fixed:
+class StaticConfigSource:
     """Settings that do not change."""
 
-    fixed = True
+    is_static = True
 
     def __init__(self, config: BridgeConfig) -> None:
         self.config = config
         self.faults: Mapping[str, Sequence[str]] = {}
         self.removals: Mapping[str, datetime] = {}
 
-    async def begin(self) -> None:
+    async def load(self) -> None:
         """Do nothing: there is nothing to load."""
 
     async def is_current(self) -> bool:
         """Return True: the configuration never changes."""
         return True
 
-    async def changed(self) -> None:
+    async def wait_for_change(self) -> None:
         """Wait for ever."""
         await asyncio.Event().wait()
 
 
-class FileFollower:
+class FileConfigSource:
     """Watches ``bridge.yaml`` and the files that it references."""
 
-    fixed = False
+    is_static = False
 
-    def __init__(self, path: Path, engine: AsyncEngine, every: float) -> None:
+    def __init__(self, path: Path, engine: AsyncEngine, poll_seconds: float) -> None:
         """Create a source that polls every ``poll_seconds``."""
         self.config = BridgeConfig()
         self.faults: Mapping[str, Sequence[str]] = {}
         self.removals: Mapping[str, datetime] = {}
         self._path = path
         self._engine = engine
-        self._asking = engine.execution_options(isolation_level="AUTOCOMMIT")  # one round trip
-        self._every = every
-        self._synchroniser = ConfigSynchroniser(engine, every)
+        self._autocommit_engine = engine.execution_options(isolation_level="AUTOCOMMIT")  # one round trip
+        self._poll_seconds = poll_seconds
+        self._synchroniser = ConfigSynchroniser(engine, poll_seconds)
         self._revision = 0
         self._files: frozenset[Path] = frozenset((path,))
-        self._read: Marks = {}
-        self._seen: Marks = {}
+        self._loaded_signatures: FileSignatures = {}
+        self._polled_signatures: FileSignatures = {}
         self._secret_files: frozenset[Path] = frozenset()
-        self._secrets: Marks = {}
-        self._hurry = asyncio.Event()
+        self._secret_signatures: FileSignatures = {}
+        self._poll_now = asyncio.Event()
 
-    async def begin(self) -> None:
+    async def load(self) -> None:
         """Store the files' configuration, and load the active one."""
-        await self._synchroniser.enter(await asyncio.to_thread(self._look_into_files))
-        stands = await self._standing()
-        if not stands.revision:
-            raise ConfigurationError("; ".join(fault for faults in stands.faults.values() for fault in faults))
-        await self._take(stands.revision)
+        await self._synchroniser.store_parts(await asyncio.to_thread(self._read_files))
+        snapshot = await self._load_snapshot()
+        if not snapshot.revision:
+            raise ConfigurationError("; ".join(fault for faults in snapshot.faults.values() for fault in faults))
+        await self._activate(snapshot.revision)
 
     async def is_current(self) -> bool:
         """Check the database, and trigger an immediate reload if the configuration is outdated."""
-        async with self._asking.connect() as connection:
-            current = await store.newest(connection) == self._revision
+        async with self._autocommit_engine.connect() as connection:
+            current = await store.get_active_revision(connection) == self._revision
         if not current:
-            self._hurry.set()
+            self._poll_now.set()
         return current
 
-    async def changed(self) -> None:
+    async def wait_for_change(self) -> None:
         """Poll the files and the database until something changes."""
         while True:
             try:
-                stands = await self._look()
-                if stands.revision != self._revision:
-                    await self._take(stands.revision)
+                snapshot = await self._poll()
+                if snapshot.revision != self._revision:
+                    await self._activate(snapshot.revision)
                     return
-                if await self._other_secrets():
+                if await self._have_secrets_changed():
                     return
             except Exception as error:
                 if not is_transient(error):
                     raise
-                log.warning("settings wait", code=code_of(error))
-                await asyncio.sleep(self._every)
+                log.warning("settings wait", code=get_error_code(error))
+                await asyncio.sleep(self._poll_seconds)
                 continue
-            await self._pause(min(self._every, stands.due if stands.due is not None else self._every))
+            await self._sleep(min(self._poll_seconds, snapshot.next_due_seconds if snapshot.next_due_seconds is not None else self._poll_seconds))
 
-    async def _look(self) -> store.Standing:
+    async def _poll(self) -> store.ConfigSnapshot:
         """Store file changes that have become stable, and return the configuration's state."""
-        marks = await asyncio.to_thread(marks_of, self._files)
-        if marks == self._seen != self._read:
-            await self._synchroniser.enter(await asyncio.to_thread(self._look_into_files))
-        self._seen = marks
-        snapshot = await self._standing()
+        signatures = await asyncio.to_thread(read_signatures, self._files)
+        if signatures == self._polled_signatures != self._loaded_signatures:
+            await self._synchroniser.store_parts(await asyncio.to_thread(self._read_files))
+        self._polled_signatures = signatures
+        snapshot = await self._load_snapshot()
         await self._synchroniser.renew(snapshot)
         return snapshot
 
-    async def _pause(self, seconds: float) -> None:
+    async def _sleep(self, seconds: float) -> None:
         try:
             async with asyncio.timeout(max(seconds, 0.01)):
-                await self._hurry.wait()
+                await self._poll_now.wait()
         except TimeoutError:
             return
-        self._hurry.clear()
+        self._poll_now.clear()
 
-    def _look_into_files(self) -> Parts:
+    def _read_files(self) -> Parts:
         """Read the files. Signatures are taken first, so the next poll detects any change made meanwhile."""
         while True:
-            marks = marks_of(self._files)
-            parts = parts_of(read_settings(self._path))
+            signatures = read_signatures(self._files)
+            parts = split_config(read_settings(self._path))
             if parts.files == self._files:
-                self._read = self._seen = marks
+                self._loaded_signatures = self._polled_signatures = signatures
                 return parts
             self._files = parts.files
 
-    async def _standing(self) -> store.Standing:
-        async with self._asking.connect() as connection:
-            stands = await store.standing(connection)
-        self.faults, self.removals = stands.faults, stands.removals
-        return stands
+    async def _load_snapshot(self) -> store.ConfigSnapshot:
+        async with self._autocommit_engine.connect() as connection:
+            snapshot = await store.load_snapshot(connection)
+        self.faults, self.removals = snapshot.faults, snapshot.removals
+        return snapshot
 
-    async def _take(self, revision: int) -> None:
+    async def _activate(self, revision: int) -> None:
         async with self._engine.connect() as connection:
-            present, left = await store.held(connection, revision)
-        config = config_of(present, left, self._path.parent)
+            present, removed = await store.load_parts(connection, revision)
+        config = build_config(present, removed, self._path.parent)
         self._secret_files = secret_files(config)
-        self._secrets = await asyncio.to_thread(marks_of, self._secret_files)
+        self._secret_signatures = await asyncio.to_thread(read_signatures, self._secret_files)
         # Set last: until then, ``is_current`` reports the previous configuration as outdated.
         self.config, self._revision = config, revision
         log.info("settings taken up", version=revision, count=len(self.config.trusts))
 
-    async def _other_secrets(self) -> bool:
-        marks = await asyncio.to_thread(marks_of, self._secret_files)
-        changed = marks != self._secrets
-        self._secrets = marks
+    async def _have_secrets_changed(self) -> bool:
+        signatures = await asyncio.to_thread(read_signatures, self._secret_files)
+        changed = signatures != self._secret_signatures
+        self._secret_signatures = signatures
         return changed

@@ -8,13 +8,13 @@ from typing import Final
 
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
-from shared.config.faults import Fault
-from shared.config.reading import Reading, TrustSection
+from shared.config.faults import SettingsError
+from shared.config.reading import LoadedSettings, TrustSection
 from shared.errors import ConfigurationError
 from shared.esr.contract import check_vpd
 from shared.esr.profile import load_profile
 from shared.json_types import Json
-from shared.kept_text import KeptText, text_at
+from shared.kept_text import FileSnapshot, read_snapshot_or_file
 from shared.lms.files.profile import completions_profile
 from shared.saved.text import NotTextError
 
@@ -28,7 +28,7 @@ class Part:
     name: str
     """A trust's VPD or ``console``; for an unidentified trust, its file and location."""
     said: Json | None
-    faults: tuple[Fault, ...] = ()
+    faults: tuple[SettingsError, ...] = ()
     known: bool = True
     """Whether it is known which trust it is about."""
     likely_vpd: str = ""
@@ -40,14 +40,14 @@ class Parts:
     """All parts. ``whole`` means that every configured trust was identified, so a missing one was removed."""
 
     parts: tuple[Part, ...]
-    faults: tuple[Fault, ...]
+    faults: tuple[SettingsError, ...]
     """What is wrong with the files beyond the parts."""
     whole: bool
     files: frozenset[Path]
     """What was read, a folder of trusts included."""
 
 
-class InForce(BridgeConfig):
+class ActiveConfig(BridgeConfig):
     """The active configuration, plus the last one of each removed trust, whose records may still be in flight."""
 
     former: tuple[TrustConfig, ...] = ()
@@ -58,54 +58,54 @@ class InForce(BridgeConfig):
         return (*self.trusts, *self.former)
 
 
-def parts_of(reading: Reading) -> Parts:
+def split_config(reading: LoadedSettings) -> Parts:
     """Split the configuration into parts and validate them, including the files that they reference."""
     files = {reading.path, *(section.file for section in reading.sections), *filter(None, (reading.folder,))}
-    parts = [_trust(section, reading.path.parent, files) for section in reading.sections]
+    parts = [_build_trust_part(section, reading.path.parent, files) for section in reading.sections]
     if reading.console is not None:
         parts.append(Part(CONSOLE, reading.console.model_dump(mode="json", exclude_unset=True)))
     whole = not reading.faults and all(part.known for part in parts)
     return Parts(tuple(parts), reading.faults, whole, frozenset(files))
 
 
-def config_of(held: Mapping[str, Json], left: Mapping[str, Json], folder: Path) -> InForce:
+def build_config(stored: Mapping[str, Json], removed: Mapping[str, Json], folder: Path) -> ActiveConfig:
     """Build the configuration from stored parts. ``folder`` contains ``bridge.yaml``.
 
     During an upgrade a newer release may have stored them, with keys that this one does not know.
     """
-    console = ConsoleSettings.model_validate(held.get(CONSOLE, {}), extra="ignore").beside(folder)
-    trusts = [_revived(said, folder) for name, said in sorted(held.items()) if name != CONSOLE]
-    return InForce(
-        trusts=tuple(trusts), console=console, former=tuple(_revived(said, folder) for said in left.values())
+    console = ConsoleSettings.model_validate(stored.get(CONSOLE, {}), extra="ignore").resolve_paths(folder)
+    trusts = [_restore_trust(value, folder) for name, value in sorted(stored.items()) if name != CONSOLE]
+    return ActiveConfig(
+        trusts=tuple(trusts), console=console, former=tuple(_restore_trust(value, folder) for value in removed.values())
     )
 
 
-def _trust(section: TrustSection, folder: Path, files: set[Path]) -> Part:
-    place = ".".join(map(str, section.place))
-    name = section.vpd if section.trust or section.vpd.isdecimal() else f"{section.file.name} {place}".strip()
+def _build_trust_part(section: TrustSection, folder: Path, files: set[Path]) -> Part:
+    location = ".".join(map(str, section.place))
+    name = section.vpd if section.trust or section.vpd.isdecimal() else f"{section.file.name} {location}".strip()
     if section.trust is None:
         return Part(name, None, section.faults, known=section.vpd.isdecimal(), likely_vpd=_guess_vpd(section.file))
-    kept: dict[str, str] = {}
-    beside = section.trust.beside(folder)
-    for key, said, path, check in _profiles(section.trust, beside):
+    profile_texts: dict[str, str] = {}
+    resolved = section.trust.beside(folder)
+    for key, value, path, check in _list_profiles(section.trust, resolved):
         if not path.endswith((".yaml", ".yml")):
             text = ""
         else:
             files.add(Path(path))
             try:
-                text = kept[said] = text_at(path)
+                text = profile_texts[value] = read_snapshot_or_file(path)
             except (OSError, NotTextError) as error:
-                section = section.with_fault(f"{path} cannot be read ({type(error).__name__})", key=key)
+                section = section.with_error(f"{path} cannot be read ({type(error).__name__})", key=key)
                 continue
         try:
-            check(KeptText(path, text) if text else path)
+            check(FileSnapshot(path, text) if text else path)
         except ConfigurationError as error:
-            section = section.with_fault(error.sentence, key=key)
+            section = section.with_error(error.sentence, key=key)
     if section.faults:
         return Part(name, None, section.faults)
     assert section.trust is not None  # noqa: S101 - nothing above takes it away
     return Part(
-        name, {"trust": section.trust.model_dump(mode="json", by_alias=True, exclude_unset=True), "files": kept}
+        name, {"trust": section.trust.model_dump(mode="json", by_alias=True, exclude_unset=True), "files": profile_texts}
     )
 
 
@@ -114,36 +114,36 @@ def _guess_vpd(file: Path) -> str:
     return match.group() if match else ""
 
 
-Check = Callable[[str], object]
+ProfileCheck = Callable[[str], object]
 
 
-def _profiles(trust: TrustConfig, beside: TrustConfig) -> Iterator[tuple[str, str, str, Check]]:
+def _list_profiles(trust: TrustConfig, resolved: TrustConfig) -> Iterator[tuple[str, str, str, ProfileCheck]]:
     """Yield each profile's key, configured value, resolved path and validation function."""
 
-    def of_esr(path: str) -> None:
+    def check_esr_profile(path: str) -> None:
         check_vpd(load_profile(path), trust.vpd)
 
-    yield "profile", trust.profile, beside.profile, of_esr
-    yield "lms", trust.lms.completions_profile, beside.lms.completions_profile, completions_profile
-    for pattern, said in trust.lms.file_profiles.items():
-        yield "lms", said, beside.lms.file_profiles[pattern], completions_profile
+    yield "profile", trust.profile, resolved.profile, check_esr_profile
+    yield "lms", trust.lms.completions_profile, resolved.lms.completions_profile, completions_profile
+    for pattern, value in trust.lms.file_profiles.items():
+        yield "lms", value, resolved.lms.file_profiles[pattern], completions_profile
 
 
-def _revived(said: Json, folder: Path) -> TrustConfig:
+def _restore_trust(value: Json, folder: Path) -> TrustConfig:
     """Restore a trust's stored configuration, including its profiles."""
-    trust = TrustConfig.model_validate(said["trust"], extra="ignore")
-    beside, kept = trust.beside(folder), said["files"]
+    trust = TrustConfig.model_validate(value["trust"], extra="ignore")
+    resolved, profile_texts = trust.beside(folder), value["files"]
 
-    def revive(name: str, path: str) -> str:
-        return KeptText(path, kept[name]) if name in kept else path
+    def restore_profile(name: str, path: str) -> str:
+        return FileSnapshot(path, profile_texts[name]) if name in profile_texts else path
 
-    lms = beside.lms.model_copy(
+    lms = resolved.lms.model_copy(
         update={
-            "completions_profile": revive(trust.lms.completions_profile, beside.lms.completions_profile),
+            "completions_profile": restore_profile(trust.lms.completions_profile, resolved.lms.completions_profile),
             "file_profiles": {
-                pattern: revive(name, beside.lms.file_profiles[pattern])
+                pattern: restore_profile(name, resolved.lms.file_profiles[pattern])
                 for pattern, name in trust.lms.file_profiles.items()
             },
         }
     )
-    return beside.model_copy(update={"lms": lms, "profile": revive(trust.profile, beside.profile)})
+    return resolved.model_copy(update={"lms": lms, "profile": restore_profile(trust.profile, resolved.profile)})

@@ -14,17 +14,17 @@ from shared.network.tls import create_ssl_context
 from shared.saved.secrets import read_secret
 from shared.transport.remote import make_remote
 
-Use = tuple[str, Callable[[], object]]
+SecretCheck = tuple[str, Callable[[], object]]
 """A setting's key and a check of its secret, which raises ConfigurationError."""
 
 
 def with_secrets(section: TrustSection, folder: Path) -> TrustSection:
     """Return the section with a validation error for each unusable secret."""
-    for key, use in _uses(section.trust.beside(folder)) if section.trust else ():
+    for key, check in _list_secret_checks(section.trust.beside(folder)) if section.trust else ():
         try:
-            use()
+            check()
         except ConfigurationError as error:
-            section = section.with_fault(error.sentence, "Put the secret there, for this account to read.", key)
+            section = section.with_error(error.sentence, "Put the secret there, for this account to read.", key)
     return section
 
 
@@ -37,7 +37,7 @@ def check_secrets(sections: Sequence[TrustSection], folder: Path) -> tuple[Trust
     for section in sections:
         result = with_secrets(section, folder)
         for problem in (problem for vpd, _, problem in problems if vpd == section.vpd):
-            result = result.with_fault(problem, "Make a new token for this sender.", "senders")
+            result = result.with_error(problem, "Make a new token for this sender.", "senders")
         checked.append(result)
     return tuple(checked)
 
@@ -50,17 +50,17 @@ def _is_readable(sender: Sender) -> bool:
     return True
 
 
-def prove_secrets(config: BridgeConfig) -> None:
+def verify_secrets(config: BridgeConfig) -> None:
     """Use every secret once. Raises ConfigurationError for the first that cannot be used."""
     for trust in config.trusts:
-        for _, use in _uses(trust):
+        for _, check in _list_secret_checks(trust):
             try:
-                use()
+                check()
             except ConfigurationError as error:
                 raise ConfigurationError(f"trust {trust.vpd}: {error.sentence}") from error
 
 
-def _uses(trust: TrustConfig) -> Iterator[Use]:
+def _list_secret_checks(trust: TrustConfig) -> Iterator[SecretCheck]:
     """Yield a check for each secret in use. A secret that no driver needs may be missing."""
     for key, connection in _connections(trust):
         if connection.remote:
@@ -85,8 +85,8 @@ def _files(trust: TrustConfig) -> Iterator[tuple[str, Path | None]]:
     directory = trust.accounts.directory
     for key, path in trust.lms.list_secret_files().items():
         yield f"lms.{key}", path
-    for number, place in enumerate(trust.notify):
-        yield f"notify.{number}.address_file", place.address_file
-        yield f"notify.{number}.secret_file", place.secret_file
+    for number, channel in enumerate(trust.notify):
+        yield f"notify.{number}.address_file", channel.address_file
+        yield f"notify.{number}.secret_file", channel.secret_file
     if directory.url:
         yield "accounts.directory.password_file", directory.password_file

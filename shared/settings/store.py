@@ -21,12 +21,12 @@ FAULT_LEASE: Final = 0
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class ConfigSnapshot:
     """The state of the stored configuration at one time."""
 
     revision: int
     """The newest active revision; 0 if there is none yet."""
-    due: float | None
+    next_due_seconds: float | None
     """Seconds until the next revision becomes active; None if none is scheduled."""
     faults: Mapping[str, Sequence[str]]
     """What is wrong with what the files say, by part."""
@@ -34,21 +34,21 @@ class Standing:
     """When each removed trust was removed."""
 
 
-async def standing(connection: AsyncConnection) -> Standing:
+async def load_snapshot(connection: AsyncConnection) -> ConfigSnapshot:
     """Return the current state of the stored configuration."""
-    row = (await connection.execute(_STANDING)).one()
+    row = (await connection.execute(_SELECT_SNAPSHOT)).one()
     removals = {vpd: datetime.fromtimestamp(seconds, UTC) for vpd, seconds in row.removals.items()}
-    return Standing(row.revision, row.due, row.faults, removals)
+    return ConfigSnapshot(row.revision, row.due, row.faults, removals)
 
 
-async def newest(connection: AsyncConnection) -> int:
+async def get_active_revision(connection: AsyncConnection) -> int:
     """Return the newest active revision; 0 if there is none."""
-    return int(await connection.scalar(_NEWEST) or 0)
+    return int(await connection.scalar(_SELECT_ACTIVE_REVISION) or 0)
 
 
-async def held(connection: AsyncConnection, revision: int) -> tuple[dict[str, Any], dict[str, Any]]:
+async def load_parts(connection: AsyncConnection, revision: int) -> tuple[dict[str, Any], dict[str, Any]]:
     """Return the active parts at a revision, and the last configuration of each removed trust."""
-    rows = (await connection.execute(_HELD, {"revision": revision})).all()
+    rows = (await connection.execute(_SELECT_PARTS, {"revision": revision})).all()
     present = {row.part: row.said for row in rows if row.present}
     return present, {row.part: row.said for row in rows if not row.present}
 
@@ -56,7 +56,7 @@ async def held(connection: AsyncConnection, revision: int) -> tuple[dict[str, An
 async def lock_parts(connection: AsyncConnection) -> dict[str, StoredPart]:
     """Return the newest revision of each part. No other process adds one until the transaction ends."""
     await locks.lock_for_transaction(connection, locks.SETTINGS)
-    return {row.part: StoredPart(row.revision, row.said, row.leased) for row in await connection.execute(_LAST)}
+    return {row.part: StoredPart(row.revision, row.said, row.leased) for row in await connection.execute(_SELECT_LATEST_PARTS)}
 
 
 async def was_stored(connection: AsyncConnection, part: str, value: Value) -> bool:
@@ -68,7 +68,7 @@ async def add_revisions(connection: AsyncConnection, changes: Mapping[str, Value
     """Store values that become active after ``lead_seconds``, and note which trusts they remove."""
     names = sorted(changes)
     columns = {"part": names, "said": [_json(changes[name]) for name in names]}
-    await connection.execute(_ENTER, columns | {"lead": lead_seconds})
+    await connection.execute(_INSERT_REVISIONS, columns | {"lead": lead_seconds})
     await connection.execute(delete(REMOVALS).where(REMOVALS.c.part.in_(names)))
     if removed := [{"part": name} for name in names if changes[name] is None]:
         await connection.execute(insert(REMOVALS).values(removed_at=func.now()), removed)
@@ -78,10 +78,10 @@ async def save_faults(
     connection: AsyncConnection, faults: Mapping[str, Sequence[str]], fixed: Collection[str], *, prune: bool
 ) -> None:
     """Store errors by part and delete those that were ``fixed``. ``prune``: also those that no process has any more."""
-    await connection.execute(_HEAL, {"part": list(faults), "fixed": list(fixed), "prune": prune})
+    await connection.execute(_DELETE_FAULTS, {"part": list(faults), "fixed": list(fixed), "prune": prune})
     if faults:
         names = sorted(faults)
-        await connection.execute(_BLAME, {"part": names, "faults": [_json(faults[name]) for name in names]})
+        await connection.execute(_UPSERT_FAULTS, {"part": names, "faults": [_json(faults[name]) for name in names]})
 
 
 async def renew_leases(connection: AsyncConnection, leases: Sequence[Lease], seconds: float) -> None:
@@ -90,18 +90,18 @@ async def renew_leases(connection: AsyncConnection, leases: Sequence[Lease], sec
     await connection.execute(_RENEW, columns | {"seconds": seconds})
 
 
-def _json(said: Any) -> str | None:  # noqa: ANN401 - JSON
-    return None if said is None else msgspec.json.encode(said).decode()
+def _json(value: Any) -> str | None:  # noqa: ANN401 - JSON
+    return None if value is None else msgspec.json.encode(value).decode()
 
 
-_IN_FORCE: Final = (
+_ACTIVE_REVISION_SQL: Final = (
     "SELECT revision FROM settings.revisions WHERE starts_at <= now() ORDER BY starts_at DESC, revision DESC LIMIT 1"
 )
 
-_NEWEST: Final = text(_IN_FORCE)
+_SELECT_ACTIVE_REVISION: Final = text(_ACTIVE_REVISION_SQL)
 
-_STANDING: Final = text(
-    f"SELECT COALESCE(({_IN_FORCE}), 0) AS revision, "
+_SELECT_SNAPSHOT: Final = text(
+    f"SELECT COALESCE(({_ACTIVE_REVISION_SQL}), 0) AS revision, "
     "CAST((SELECT extract(epoch FROM min(starts_at) - now()) FROM settings.revisions WHERE starts_at > now()) "
     "AS float8) AS due, "
     "COALESCE((SELECT jsonb_object_agg(part, faults) FROM settings.faults), '{}') AS faults, "
@@ -113,7 +113,7 @@ _LEASED: Final = (
     "AND l.expires_at > clock_timestamp())"
 )
 
-_LAST: Final = text(
+_SELECT_LATEST_PARTS: Final = text(
     f"SELECT r.*, {_LEASED.format(part='r.part', revision='r.revision')} AS leased FROM "
     "(SELECT DISTINCT ON (part) part, revision, said FROM settings.revisions ORDER BY part, revision DESC) r"
 )
@@ -131,27 +131,27 @@ _RENEW: Final = text(
     "ON CONFLICT (part, revision) DO UPDATE SET expires_at = excluded.expires_at"
 )
 
-_HELD: Final = text(
+_SELECT_PARTS: Final = text(
     "SELECT n.part, n.said IS NOT NULL AS present, COALESCE(n.said, (SELECT o.said FROM settings.revisions o WHERE "
     "o.part = n.part AND o.revision < n.revision AND o.said IS NOT NULL ORDER BY o.revision DESC LIMIT 1)) AS said "
     "FROM (SELECT DISTINCT ON (part) part, revision, said FROM settings.revisions WHERE revision <= :revision "
     "ORDER BY part, revision DESC) n ORDER BY n.part"
 )
 
-_ENTER: Final = text(
+_INSERT_REVISIONS: Final = text(
     "INSERT INTO settings.revisions (part, said, starts_at) SELECT t.part, CAST(t.said AS jsonb), "
     "GREATEST(now() + make_interval(secs => :lead), (SELECT max(starts_at) FROM settings.revisions)) "
     "FROM unnest(CAST(:part AS text[]), CAST(:said AS text[])) AS t(part, said)"
 )
 """A revision never starts before an earlier one, so revisions become active in order."""
 
-_HEAL: Final = text(
+_DELETE_FAULTS: Final = text(
     "DELETE FROM settings.faults f WHERE f.part <> ALL(CAST(:part AS text[])) "
     "AND (f.part = ANY(CAST(:fixed AS text[])) "
     f"OR CAST(:prune AS boolean) AND NOT {_LEASED.format(part='f.part', revision=FAULT_LEASE)})"
 )
 
-_BLAME: Final = text(
+_UPSERT_FAULTS: Final = text(
     "INSERT INTO settings.faults AS held (part, faults, since) SELECT t.part, CAST(t.faults AS jsonb), now() "
     "FROM unnest(CAST(:part AS text[]), CAST(:faults AS text[])) AS t(part, faults) "
     "ON CONFLICT (part) DO UPDATE SET faults = excluded.faults WHERE held.faults <> excluded.faults"

@@ -38,14 +38,14 @@ class ConfigSynchroniser:
         self._renewed_at: float | None = None
         self._trust_leases_at = 0.0
 
-    async def enter(self, parts: Parts) -> None:
+    async def store_parts(self, parts: Parts) -> None:
         """Store what the files say, at the start and after they have changed."""
         await self._merge(parts)
         for part in parts.parts:
             if part.faults:
                 log.warning("settings cannot be used", vpd=part.name, lines=[fault.line for fault in part.faults])
 
-    async def renew(self, snapshot: store.Standing) -> None:
+    async def renew(self, snapshot: store.ConfigSnapshot) -> None:
         """Renew the leases if that is due. Compare again only if the stored configuration differs from the files."""
         if self._parts is None or time.monotonic() < (self._renewed_at or 0) + self._lease_seconds / RENEWALS_PER_LEASE:
             return
@@ -55,7 +55,7 @@ class ConfigSynchroniser:
         async with self._engine.connect() as connection:
             await connection.execution_options(isolation_level="AUTOCOMMIT")
             await store.renew_leases(connection, self._leases, self._lease_seconds)
-        self._note_renewal()
+        self._record_renewal()
 
     async def _merge(self, parts: Parts) -> None:
         async with self._engine.begin() as connection:
@@ -81,7 +81,7 @@ class ConfigSynchroniser:
         newest = max((part.revision for part in stored.values()), default=0)
         self._parts, self._faults, self._leases = parts, faults, leases
         self._agreed_revision = None if overruled else newest
-        self._note_renewal()
+        self._record_renewal()
 
     async def _choose_changes(
         self, connection: AsyncConnection, differences: Mapping[str, Value], stored: Mapping[str, StoredPart]
@@ -104,7 +104,7 @@ class ConfigSynchroniser:
         interrupted = self._renewed_at is not None and now - self._renewed_at > self._lease_seconds
         return not interrupted and now >= self._trust_leases_at
 
-    def _note_renewal(self) -> None:
+    def _record_renewal(self) -> None:
         now = time.monotonic()
         if self._renewed_at is not None and now - self._renewed_at > self._lease_seconds:
             self._trust_leases_at = now + self._lease_seconds

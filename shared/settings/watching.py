@@ -7,37 +7,37 @@ from pydantic import BaseModel
 
 from shared.config import BridgeConfig
 
-Marks = dict[Path, tuple[int, int, int] | None]
+FileSignatures = dict[Path, tuple[int, int, int] | None]
 """Each file's modification time, size and inode; None if it does not exist."""
 
 
-def marks_of(paths: Iterable[Path]) -> Marks:
+def read_signatures(paths: Iterable[Path]) -> FileSignatures:
     """Return the signatures of these files and of the entries of these folders."""
-    found: Marks = {}
+    signatures: FileSignatures = {}
     for path in paths:
-        found[path] = _mark(path)
+        signatures[path] = _signature(path)
         if path.is_dir():
-            found |= {below: _mark(below) for below in path.iterdir()}
-    return found
+            signatures |= {child: _signature(child) for child in path.iterdir()}
+    return signatures
 
 
 def secret_files(config: BridgeConfig) -> frozenset[Path]:
     """Return the files that the settings name and do not hold: passwords, keys, tokens, certificates."""
-    return frozenset(_named(config))
+    return frozenset(_referenced_files(config))
 
 
-def _mark(path: Path) -> tuple[int, int, int] | None:
+def _signature(path: Path) -> tuple[int, int, int] | None:
     try:
-        found = path.stat()
+        stat = path.stat()
     except OSError:
         return None
-    return found.st_mtime_ns, found.st_size, found.st_ino
+    return stat.st_mtime_ns, stat.st_size, stat.st_ino
 
 
-def _named(section: BaseModel) -> Iterator[Path]:
+def _referenced_files(section: BaseModel) -> Iterator[Path]:
     for name, value in section:
         if isinstance(value, Path) and name.endswith("_file"):
             yield value
-        for one in value if isinstance(value, tuple) else (value,):
-            if isinstance(one, BaseModel):
-                yield from _named(one)
+        for item in value if isinstance(value, tuple) else (value,):
+            if isinstance(item, BaseModel):
+                yield from _referenced_files(item)

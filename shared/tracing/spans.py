@@ -15,7 +15,7 @@ from opentelemetry.trace import SpanContext, TraceFlags
 from shared.network.http_client import find_proxy
 from shared.network.tls import ca_bundle_path
 
-_KEPT = TraceFlags(TraceFlags.SAMPLED)
+_SAMPLED = TraceFlags(TraceFlags.SAMPLED)
 
 
 class Spans:
@@ -26,19 +26,19 @@ class Spans:
         self._processor = BatchSpanProcessor(_create_exporter())
         self._ids = RandomIdGenerator()
 
-    def tell(self, name: str, traceparent: str, began: int, about: Mapping[str, str | int], *, first: bool) -> None:
+    def record(self, name: str, traceparent: str, started_ns: int, attributes: Mapping[str, str | int], *, first: bool) -> None:
         """Record a span that ends now. ``first`` marks the root span, whose id all others can derive."""
         _, trace, root, _ = traceparent.split("-")
-        beginning = SpanContext(int(trace, 16), int(root, 16), is_remote=not first, trace_flags=_KEPT)
-        own = SpanContext(beginning.trace_id, self._ids.generate_span_id(), is_remote=False, trace_flags=_KEPT)
+        root_context = SpanContext(int(trace, 16), int(root, 16), is_remote=not first, trace_flags=_SAMPLED)
+        child_context = SpanContext(root_context.trace_id, self._ids.generate_span_id(), is_remote=False, trace_flags=_SAMPLED)
         self._processor.on_end(
             ReadableSpan(
                 name,
-                context=beginning if first else own,
-                parent=None if first else beginning,
+                context=root_context if first else child_context,
+                parent=None if first else root_context,
                 resource=self._resource,
-                attributes=about,
-                start_time=began,
+                attributes=attributes,
+                start_time=started_ns,
                 end_time=time.time_ns(),
             )
         )

@@ -18,10 +18,10 @@ from shared.messaging.message import Message
 if TYPE_CHECKING:
     from shared.tracing.spans import Spans
 
-KEPT: Final = "-01"
+SAMPLED_SUFFIX: Final = "-01"
 """The suffix of a sampled trace's ``traceparent``."""
 
-_OF_COMPLETIONS: Final = (
+_COMPLETION_EVENTS: Final = (
     events.CertificationCompleted,
     events.CertificationWithdrawn,
     events.CompletionSent,
@@ -35,77 +35,77 @@ class Tracer:
     """Decides which traces are sampled, and records their spans."""
 
     def __init__(self) -> None:
-        self._kept = 0
+        self._sample_threshold = 0
         self._spans: Spans | None = None
 
-    def begin(self, service: str, share: float) -> None:
+    def start(self, service: str, share: float) -> None:
         """Start sampling this fraction of traces, from 0 to 1."""
         if share:
             self._spans = import_module("shared.tracing.spans").Spans(service)
-            self._kept = int(share * 2**64)
+            self._sample_threshold = int(share * 2**64)
 
-    def end(self) -> None:
+    def stop(self) -> None:
         """Flush pending spans and stop sampling."""
         if self._spans is not None:
-            self._kept = 0
+            self._sample_threshold = 0
             self._spans.close()
             self._spans = None
 
-    def of_record(self, vpd: str, stream: str, file_no: int, fields: Mapping[str, str]) -> str:
+    def for_record(self, vpd: str, stream: str, file_no: int, fields: Mapping[str, str]) -> str:
         """Return the ``traceparent`` for a record's subject; empty if it is not sampled."""
-        if not self._kept:
+        if not self._sample_threshold:
             return ""
         if user := fields.get("user_idnumber"):
             certification, completed_at = fields.get("certification_idnumber", ""), fields.get("completed_at", "")
-            return self.of_completion(vpd, f"{user}|{certification}|{completed_at}")
-        return self.of_person(vpd, stream, file_no, fields.get("person_id", ""))
+            return self.for_completion(vpd, f"{user}|{certification}|{completed_at}")
+        return self.for_person(vpd, stream, file_no, fields.get("person_id", ""))
 
-    def of_event(self, event: events.Event) -> str:
+    def for_event(self, event: events.Event) -> str:
         """Return the ``traceparent`` for an event's subject; empty if it is not sampled."""
-        if not self._kept:
+        if not self._sample_threshold:
             return ""
-        if isinstance(event, _OF_COMPLETIONS):
-            return self.of_completion(event.vpd, event.key)
+        if isinstance(event, _COMPLETION_EVENTS):
+            return self.for_completion(event.vpd, event.key)
         person_id = event.person.person_id if isinstance(event, events.PersonEvent) else getattr(event, "person_id", "")
-        return self.of_person(event.vpd, event.cause.stream, event.cause.file_no, person_id)
+        return self.for_person(event.vpd, event.cause.stream, event.cause.file_no, person_id)
 
-    def of_person(self, vpd: str, stream: str, file_no: int, person_id: str) -> str:
+    def for_person(self, vpd: str, stream: str, file_no: int, person_id: str) -> str:
         """Return the ``traceparent`` for a person in a file; empty if it is not sampled."""
-        return self._picked(f"{vpd}/{stream}/{file_no}/{person_id}") if file_no and person_id else ""
+        return self._sample(f"{vpd}/{stream}/{file_no}/{person_id}") if file_no and person_id else ""
 
-    def of_completion(self, vpd: str, key: str) -> str:
+    def for_completion(self, vpd: str, key: str) -> str:
         """Return the ``traceparent`` for a completion; empty if it is not sampled.
 
         The key begins with account, certification and timestamp; services append to it.
         """
-        user, certification, moment, *_ = f"{key}||".split("|")
-        return self._picked(f"{vpd}/{user}/{certification}/{moment[:10]}")
+        user, certification, timestamp, *_ = f"{key}||".split("|")
+        return self._sample(f"{vpd}/{user}/{certification}/{timestamp[:10]}")
 
-    def _picked(self, subject: str) -> str:
-        said = hashlib.blake2b(subject.encode(), digest_size=16).hexdigest()
-        return f"00-{said}-{said[:16]}{KEPT}" if int(said[16:], 16) < self._kept else ""
+    def _sample(self, subject: str) -> str:
+        digest = hashlib.blake2b(subject.encode(), digest_size=16).hexdigest()
+        return f"00-{digest}-{digest[:16]}{SAMPLED_SUFFIX}" if int(digest[16:], 16) < self._sample_threshold else ""
 
-    def sent(self, message: Message) -> None:
+    def record_sent(self, message: Message) -> None:
         """Record the root span for a published line."""
         if self._spans is not None:
-            self._spans.tell(message.type, message.traceparent, time.time_ns(), _about(message), first=True)
+            self._spans.record(message.type, message.traceparent, time.time_ns(), _span_attributes(message), first=True)
 
-    def handled(self, queue: str, messages: Iterable[Message], began: int) -> None:
+    def record_handled(self, queue: str, messages: Iterable[Message], started_ns: int) -> None:
         """Record spans for a batch of messages, from ``started_ns`` (epoch nanoseconds) until now."""
         if self._spans is not None:
             for message in messages:
-                if message.traceparent.endswith(KEPT):
-                    about = _about(message) | {"queue": queue}
-                    self._spans.tell(message.type, message.traceparent, began, about, first=False)
+                if message.traceparent.endswith(SAMPLED_SUFFIX):
+                    attributes = _span_attributes(message) | {"queue": queue}
+                    self._spans.record(message.type, message.traceparent, started_ns, attributes, first=False)
 
-    def operated(self, operation: str, traceparents: Iterable[str], began: int) -> None:
+    def record_operation(self, operation: str, traceparents: Iterable[str], started_ns: int) -> None:
         """Record spans for a batched LMS operation."""
         if self._spans is not None:
             for traceparent in filter(None, traceparents):
-                self._spans.tell(f"lms {operation}", traceparent, began, {}, first=False)
+                self._spans.record(f"lms {operation}", traceparent, started_ns, {}, first=False)
 
 
-def _about(message: Message) -> dict[str, str | int]:
+def _span_attributes(message: Message) -> dict[str, str | int]:
     return {"vpd": message.vpd, "file": message.file, "line": message.line}
 
 

@@ -8,7 +8,7 @@ from typing import TypeVar
 T = TypeVar("T")
 
 
-class Aside:
+class BlockingCallRunner:
     """Runs blocking calls one at a time, each with a timeout.
 
     Every session has its own thread: with a shared pool, a few hung servers would block everyone. A timed-out call

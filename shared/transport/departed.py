@@ -14,18 +14,18 @@ import msgspec
 from shared.errors import FileRefusedError, StorageUnavailableError
 from shared.esr.profile import FileName, Profile
 from shared.esr.structure import check_structure
-from shared.files import put_file
-from shared.transport.local import storage_explained
+from shared.files import write_atomically
+from shared.transport.local import translate_storage_errors
 
 OUTBOX: Final = "to-esr"
 """The folder of a trust that ESR's files lie in until they are collected."""
 
-NOTES: Final = "sent-to-esr"
+MARKER_FOLDER: Final = "sent-to-esr"
 """The folder of markers for the last file of each kind, since ESR removes the files themselves."""
 
 
 @dataclass(frozen=True, slots=True)
-class Departed:
+class SentFileMarker:
     """A sent file. ``current_run`` is UK local time: the next file's window begins there."""
 
     name: str
@@ -33,33 +33,33 @@ class Departed:
     current_run: datetime
 
 
-def departed(name: FileName, current_run: datetime | None) -> Departed:
+def build_sent_marker(name: FileName, current_run: datetime | None) -> SentFileMarker:
     """Describe a sent file. If the end of its window is unknown, its date is used."""
-    return Departed(name.name, name.seq, current_run or datetime.combine(name.date, time()))
+    return SentFileMarker(name.name, name.seq, current_run or datetime.combine(name.date, time()))
 
 
-def note_departure(trust: Path, kind: str, file: Departed) -> None:
+def record_sent_file(trust: Path, kind: str, file: SentFileMarker) -> None:
     """Write the marker for a file in a trust's outbox. Raises StorageUnavailableError."""
-    path = trust / NOTES / f"{kind}.json"
-    noted = _noted(path)
-    if noted is None or noted.number < file.number:  # an older one may be put there again
-        put_file(path, msgspec.json.encode(file))
+    path = trust / MARKER_FOLDER / f"{kind}.json"
+    marker = _read_marker(path)
+    if marker is None or marker.number < file.number:  # an older one may be put there again
+        write_atomically(path, msgspec.json.encode(file))
 
 
-def last_departure(trust: Path, profile: Profile, kind: str) -> Departed | None:
+def find_last_sent_file(trust: Path, profile: Profile, kind: str) -> SentFileMarker | None:
     """Return the file of a kind that left with the highest number. Raises StorageUnavailableError."""
-    noted = _noted(trust / NOTES / f"{kind}.json")
-    lying = max(_lying(trust / OUTBOX, profile, kind), key=lambda name: name.seq, default=None)
-    if lying is None or (noted is not None and lying.seq <= noted.number):
-        return noted
-    with storage_explained():
-        header = check_structure(trust / OUTBOX / lying.name, profile, name=lying.name, max_faults=1).header
-    return departed(lying, header.current_run if header else None)
+    marker = _read_marker(trust / MARKER_FOLDER / f"{kind}.json")
+    pending = max(_list_outbox(trust / OUTBOX, profile, kind), key=lambda name: name.seq, default=None)
+    if pending is None or (marker is not None and pending.seq <= marker.number):
+        return marker
+    with translate_storage_errors():
+        header = check_structure(trust / OUTBOX / pending.name, profile, name=pending.name, max_faults=1).header
+    return build_sent_marker(pending, header.current_run if header else None)
 
 
-def _noted(path: Path) -> Departed | None:
+def _read_marker(path: Path) -> SentFileMarker | None:
     try:
-        return msgspec.json.decode(path.read_bytes(), type=Departed)
+        return msgspec.json.decode(path.read_bytes(), type=SentFileMarker)
     except FileNotFoundError:
         return None
     except msgspec.MsgspecError:
@@ -68,9 +68,9 @@ def _noted(path: Path) -> Departed | None:
         raise StorageUnavailableError(f"{path} cannot be read ({error.strerror})") from error
 
 
-def _lying(folder: Path, profile: Profile, kind: str) -> list[FileName]:
-    found: list[FileName] = []
-    with storage_explained():
+def _list_outbox(folder: Path, profile: Profile, kind: str) -> list[FileName]:
+    file_names: list[FileName] = []
+    with translate_storage_errors():
         names = [path.name for path in folder.iterdir()] if folder.is_dir() else []
     for name in names:
         try:
@@ -78,5 +78,5 @@ def _lying(folder: Path, profile: Profile, kind: str) -> list[FileName]:
         except FileRefusedError:
             continue
         if parts.kind == kind:
-            found.append(parts)
-    return found
+            file_names.append(parts)
+    return file_names

@@ -10,10 +10,10 @@ from typing import TypeVar
 from shared.config_types.connections import Connection
 from shared.errors import TransportFolderError, TransportUnavailableError
 from shared.files import create_private_file
-from shared.transport.aside import Aside
-from shared.transport.local import opened, read_block, sync_folder
-from shared.transport.names import decoded
-from shared.transport.port import BLOCK, LONGEST_LISTING, Entry, Session, Sink, Wanted
+from shared.transport.aside import BlockingCallRunner
+from shared.transport.local import open_local_file, read_block, sync_folder
+from shared.transport.names import decode_name
+from shared.transport.port import BLOCK_BYTES, MAX_LISTING_ENTRIES, Entry, Session, Sink, NameFilter
 
 T = TypeVar("T")
 
@@ -26,69 +26,69 @@ class FolderRemote:
 
     def open(self) -> AbstractAsyncContextManager[Session]:
         """Open a session. No connection is needed."""
-        return self._opened()
+        return self._open_session()
 
     @asynccontextmanager
-    async def _opened(self) -> AsyncIterator[Session]:
+    async def _open_session(self) -> AsyncIterator[Session]:
         # Only the operating system can interrupt a call to an unreachable share.
-        aside = Aside(hang_up=lambda: None, clean_up=lambda: None)
+        runner = BlockingCallRunner(hang_up=lambda: None, clean_up=lambda: None)
         try:
-            yield FolderSession(self._connection, aside)
+            yield FolderSession(self._connection, runner)
         finally:
-            aside.close()
+            runner.close()
 
 
 class FolderSession:
     """Works on the folders in a thread, because a share may hang."""
 
-    def __init__(self, connection: Connection, aside: Aside) -> None:
+    def __init__(self, connection: Connection, runner: BlockingCallRunner) -> None:
         self._root = connection.path or Path()
-        self._step = connection.timeout_seconds
-        self._whole = connection.transfer_seconds
-        self._aside = aside
+        self._step_timeout = connection.timeout_seconds
+        self._transfer_timeout = connection.transfer_seconds
+        self._runner = runner
 
-    async def entries(self, folder: str, wanted: Wanted) -> list[Entry]:
+    async def entries(self, folder: str, wanted: NameFilter) -> list[Entry]:
         """Read the folder."""
-        return await self._run(self._whole, folder, lambda: self._entries(folder, wanted))
+        return await self._run(self._transfer_timeout, folder, lambda: self._entries(folder, wanted))
 
     async def find(self, folder: str, name: str) -> Entry | None:
         """Stat the file."""
-        return await self._run(self._step, folder, lambda: _entry(name, self._path(folder, name)))
+        return await self._run(self._step_timeout, folder, lambda: _entry(name, self._path(folder, name)))
 
     async def fetch(self, folder: str, name: str, sink: Sink) -> None:
         """Read block by block."""
-        await self._run(self._whole, folder, lambda: _pour(self._path(folder, name), sink))
+        await self._run(self._transfer_timeout, folder, lambda: _stream_file(self._path(folder, name), sink))
 
     async def put(self, folder: str, name: str, path: Path) -> None:
         """Write block by block, then sync to disk."""
-        with opened(path) as local:
-            await self._run(self._whole, folder, lambda: _write(self._path(folder, name), lambda: read_block(local)))
+        with open_local_file(path) as local:
+            await self._run(self._transfer_timeout, folder, lambda: _write(self._path(folder, name), lambda: read_block(local)))
 
     async def rename(self, folder: str, name: str, to: str) -> None:
         """Rename, then sync to disk."""
-        await self._run(self._step, folder, lambda: self._rename(folder, name, to))
+        await self._run(self._step_timeout, folder, lambda: self._rename(folder, name, to))
 
     async def remove(self, folder: str, name: str) -> None:
         """Remove a file."""
-        await self._run(self._step, folder, lambda: self._path(folder, name).unlink(missing_ok=True))
+        await self._run(self._step_timeout, folder, lambda: self._path(folder, name).unlink(missing_ok=True))
 
     async def _run(self, seconds: float, folder: str, call: Callable[[], T]) -> T:
-        with _explained(self._root / folder):
-            return await self._aside.run(seconds, call)
+        with _translate_errors(self._root / folder):
+            return await self._runner.run(seconds, call)
 
     def _path(self, folder: str, name: str) -> Path:
         return self._root / folder / name
 
-    def _entries(self, folder: str, wanted: Wanted) -> list[Entry]:
-        found: list[Entry] = []
+    def _entries(self, folder: str, wanted: NameFilter) -> list[Entry]:
+        listing: list[Entry] = []
         with os.scandir(self._root / folder) as items:
-            for seen, item in enumerate(items, start=1):
-                if seen > LONGEST_LISTING:
-                    raise TransportFolderError(f"{self._root / folder} holds more than {LONGEST_LISTING} names")
-                name = decoded(os.fsencode(item.name))
+            for count, item in enumerate(items, start=1):
+                if count > MAX_LISTING_ENTRIES:
+                    raise TransportFolderError(f"{self._root / folder} holds more than {MAX_LISTING_ENTRIES} names")
+                name = decode_name(os.fsencode(item.name))
                 if name and wanted(name) and (entry := _entry(name, Path(item.path))):
-                    found.append(entry)
-        return found
+                    listing.append(entry)
+        return listing
 
     def _rename(self, folder: str, name: str, to: str) -> None:
         self._path(folder, name).rename(self._path(folder, to))
@@ -97,15 +97,15 @@ class FolderSession:
 
 def _entry(name: str, path: Path) -> Entry | None:
     try:
-        said = path.stat(follow_symlinks=False)
+        info = path.stat(follow_symlinks=False)
     except FileNotFoundError:
         return None
-    return Entry(name, said.st_size, said.st_mtime_ns) if stat.S_ISREG(said.st_mode) else None
+    return Entry(name, info.st_size, info.st_mtime_ns) if stat.S_ISREG(info.st_mode) else None
 
 
-def _pour(path: Path, sink: Sink) -> None:
+def _stream_file(path: Path, sink: Sink) -> None:
     with path.open("rb") as file:
-        while block := file.read(BLOCK):
+        while block := file.read(BLOCK_BYTES):
             sink(block)
 
 
@@ -118,13 +118,13 @@ def _write(path: Path, read: Callable[[], bytes]) -> None:
 
 
 @contextmanager
-def _explained(place: Path) -> Iterator[None]:
+def _translate_errors(location: Path) -> Iterator[None]:
     try:
         yield
     except (FileNotFoundError, NotADirectoryError, PermissionError) as error:
         raise TransportFolderError(
-            f"{place} or a file in it is not there, or we may not do this there ({type(error).__name__}); "
+            f"{location} or a file in it is not there, or we may not do this there ({type(error).__name__}); "
             "is the share mounted?"
         ) from None
     except OSError as error:  # among them TimeoutError
-        raise TransportUnavailableError(f"{place}: {error.strerror or 'the share does not answer'}") from None
+        raise TransportUnavailableError(f"{location}: {error.strerror or 'the share does not answer'}") from None

@@ -14,15 +14,15 @@ from typing import Final
 
 from shared.config_types.connections import Connection
 from shared.errors import TransportFolderError, TransportUntrustedError
-from shared.transport.names import decoded
-from shared.transport.port import LONGEST_LISTING, Entry, Wanted
+from shared.transport.names import decode_name
+from shared.transport.port import MAX_LISTING_ENTRIES, Entry, NameFilter
 
-WIRE: Final = "iso-8859-1"
+WIRE_ENCODING: Final = "iso-8859-1"
 
-GOODBYE_SECONDS: Final = 2.0
+TLS_SHUTDOWN_SECONDS: Final = 2.0
 
 _FACTS: Final = ["type", "size", "modify"]
-_NOT_KNOWN: Final = ("500", "501", "502", "504")
+_UNSUPPORTED_REPLIES: Final = ("500", "501", "502", "504")
 """Reply codes for an unsupported command."""
 
 
@@ -36,7 +36,7 @@ class DataSocket(ssl.SSLSocket):
     def unwrap(self) -> socket.socket:
         """Attempt the TLS shutdown with a short timeout."""
         with suppress(OSError):  # among them ssl.SSLError
-            self.settimeout(GOODBYE_SECONDS)
+            self.settimeout(TLS_SHUTDOWN_SECONDS)
             super().unwrap()
         return self
 
@@ -49,83 +49,83 @@ class FtpClient(ftplib.FTP_TLS):
     """
 
     def __init__(self, context: ssl.SSLContext, timeout: float) -> None:
-        super().__init__(context=context, timeout=timeout, encoding=WIRE)
+        super().__init__(context=context, timeout=timeout, encoding=WIRE_ENCODING)
         self._home = ""
         self._folder: str | None = None
         self._data: socket.socket | None = None
-        self._tells_facts = True
+        self._supports_mlsd = True
         """Whether the server has MLSD and MLST. Where it has not, times come from MDTM, in lists too: servers are known
         whose two clocks differ."""
 
-    def enter(self, said: Connection, password: str) -> None:
+    def connect_and_login(self, connection: Connection, password: str) -> None:
         """Connect, secure, log in. Raises TransportUntrustedError and what ``ftplib`` raises."""
-        self.connect(said.host, said.port_number)
+        self.connect(connection.host, connection.port_number)
         if self.sock is not None:
             self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-        with _refusal_means_no_tls(said.address):
+        with _refusal_means_no_tls(connection.address):
             self.auth()
-        self.login(wire(said.user), wire(password))
-        with _refusal_means_no_tls(said.address):
+        self.login(to_wire(connection.user), to_wire(password))
+        with _refusal_means_no_tls(connection.address):
             self.prot_p()
         self.voidcmd("TYPE I")
         self._home = self.pwd()
 
-    def enter_folder(self, folder: str) -> None:
+    def change_folder(self, folder: str) -> None:
         """Change to a folder that is named from where the login began."""
         if self._folder != folder:
             self._folder = None
             self.cwd(self._home)
-            self.cwd(wire(folder))
+            self.cwd(to_wire(folder))
             self._folder = folder
 
-    def entries(self, wanted: Wanted, place: str) -> list[Entry]:
+    def entries(self, wanted: NameFilter, location: str) -> list[Entry]:
         """Return the plain files of the current folder: by MLSD, else one by one."""
         try:
-            found = self._list_facts(wanted, place)
+            listing = self._list_facts(wanted, location)
         except ftplib.error_perm as error:
-            if not str(error).startswith(_NOT_KNOWN):
+            if not str(error).startswith(_UNSUPPORTED_REPLIES):
                 raise
-            self._tells_facts = False
-            found = [self.find(name) for name in self._list_names(wanted, place)]
-        return [entry for entry in found if entry]
+            self._supports_mlsd = False
+            listing = [self.find(name) for name in self._list_names(wanted, location)]
+        return [entry for entry in listing if entry]
 
-    def _list_facts(self, wanted: Wanted, place: str) -> list[Entry | None]:
-        found = []
-        for seen, (raw, facts) in enumerate(self.mlsd(facts=_FACTS), start=1):
-            _check_length(seen, place)
-            name = _unwired(raw)
+    def _list_facts(self, wanted: NameFilter, location: str) -> list[Entry | None]:
+        listing = []
+        for count, (raw, facts) in enumerate(self.mlsd(facts=_FACTS), start=1):
+            _check_length(count, location)
+            name = _from_wire(raw)
             if name and wanted(name):
-                found.append(_entry(name, facts))
+                listing.append(_entry(name, facts))
         self.voidcmd("TYPE I")  # lists are text, and in text files have no size
-        return found
+        return listing
 
-    def _list_names(self, wanted: Wanted, place: str) -> list[str]:
+    def _list_names(self, wanted: NameFilter, location: str) -> list[str]:
         names: list[str] = []
 
-        def take(line: str) -> None:
+        def collect(line: str) -> None:
             names.append(line)
-            _check_length(len(names), place)
+            _check_length(len(names), location)
 
         try:
-            self.retrlines("NLST", take)
+            self.retrlines("NLST", collect)
         except ftplib.error_perm as error:
             if not str(error).startswith("550"):  # how many servers say that there is none
                 raise
         self.voidcmd("TYPE I")
-        return [name for name in map(_unwired, names) if name and wanted(name)]
+        return [name for name in map(_from_wire, names) if name and wanted(name)]
 
     def find(self, name: str) -> Entry | None:
         """Return a file of the current folder by name, None when there is no file of that name."""
         try:
-            if self._tells_facts:
+            if self._supports_mlsd:
                 try:
-                    return _entry(name, _facts(self.sendcmd(f"MLST {wire(name)}")))
+                    return _entry(name, _parse_facts(self.sendcmd(f"MLST {to_wire(name)}")))
                 except ftplib.error_perm as error:
-                    if not str(error).startswith(_NOT_KNOWN):
+                    if not str(error).startswith(_UNSUPPORTED_REPLIES):
                         raise
-                    self._tells_facts = False
-            size = self.size(wire(name))
-            time = self.voidcmd(f"MDTM {wire(name)}")
+                    self._supports_mlsd = False
+            size = self.size(to_wire(name))
+            time = self.voidcmd(f"MDTM {to_wire(name)}")
         except ftplib.error_perm as error:
             if str(error).startswith("550"):
                 return None
@@ -152,18 +152,18 @@ class FtpClient(ftplib.FTP_TLS):
                     socket.socket.shutdown(end, socket.SHUT_RDWR)  # not SSLSocket's: another thread is at work on it
 
 
-def wire(text: str) -> str:
+def to_wire(text: str) -> str:
     """Encode text so that ``ftplib`` sends it as UTF-8."""
-    return text.encode().decode(WIRE)
+    return text.encode().decode(WIRE_ENCODING)
 
 
-def _unwired(text: str) -> str:
-    return decoded(text.encode(WIRE))
+def _from_wire(text: str) -> str:
+    return decode_name(text.encode(WIRE_ENCODING))
 
 
-def _facts(answer: str) -> dict[str, str]:
+def _parse_facts(reply: str) -> dict[str, str]:
     """Read the facts of an MLST answer: a line between two others, ``type=file;size=3;modify=20260303072050; name``."""
-    lines = answer.splitlines()
+    lines = reply.splitlines()
     facts = lines[1].strip().partition(" ")[0] if len(lines) > 2 else ""
     return {key.lower(): value for key, _, value in (fact.partition("=") for fact in facts.split(";"))}
 
@@ -181,13 +181,13 @@ def _entry(name: str, facts: dict[str, str]) -> Entry | None:
 def _nanoseconds(text: str) -> int:
     """Read ``YYYYMMDDHHMMSS[.sss]``, which is UTC (RFC 3659 2.3)."""
     whole, _, part = text.partition(".")
-    moment = datetime.strptime(whole, "%Y%m%d%H%M%S").replace(tzinfo=UTC)
-    return int(moment.timestamp()) * 1_000_000_000 + int(f"{part[:9]:0<9}")
+    timestamp = datetime.strptime(whole, "%Y%m%d%H%M%S").replace(tzinfo=UTC)
+    return int(timestamp.timestamp()) * 1_000_000_000 + int(f"{part[:9]:0<9}")
 
 
-def _check_length(seen: int, place: str) -> None:
-    if seen > LONGEST_LISTING:
-        raise TransportFolderError(f"{place} holds more than {LONGEST_LISTING} names")
+def _check_length(count: int, location: str) -> None:
+    if count > MAX_LISTING_ENTRIES:
+        raise TransportFolderError(f"{location} holds more than {MAX_LISTING_ENTRIES} names")
 
 
 @contextmanager

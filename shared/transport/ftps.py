@@ -19,12 +19,12 @@ from shared.errors import (
 )
 from shared.network.tls import create_ssl_context, describe_failure
 from shared.saved.secrets import read_secret
-from shared.transport.aside import Aside
-from shared.transport.ftp_client import DataSocket, FtpClient, wire
-from shared.transport.local import opened, read_block
-from shared.transport.port import BLOCK, Entry, Session, Sink, Wanted
+from shared.transport.aside import BlockingCallRunner
+from shared.transport.ftp_client import DataSocket, FtpClient, to_wire
+from shared.transport.local import open_local_file, read_block
+from shared.transport.port import BLOCK_BYTES, Entry, Session, Sink, NameFilter
 
-_CLOSED: Final = ("550", "553")
+_NO_ACCESS_REPLIES: Final = ("550", "553")
 """Reply codes for a missing or forbidden file or folder."""
 
 T = TypeVar("T")
@@ -41,23 +41,23 @@ class FtpsRemote:
 
     def open(self) -> AbstractAsyncContextManager[Session]:
         """Connect."""
-        return self._opened()
+        return self._open_session()
 
     @asynccontextmanager
-    async def _opened(self) -> AsyncIterator[Session]:
-        said = self._connection
-        ftp = FtpClient(self._context(), said.timeout_seconds)
-        aside = Aside(ftp.hang_up, ftp.close)
+    async def _open_session(self) -> AsyncIterator[Session]:
+        settings = self._connection
+        ftp = FtpClient(self._context(), settings.timeout_seconds)
+        runner = BlockingCallRunner(ftp.hang_up, ftp.close)
         try:
             password = self._password()
-            with _login_explained(said.address):
+            with _translate_login_errors(settings.address):
                 # Each step has the socket's deadline; all of them together may take a few such.
-                await aside.run(4 * said.timeout_seconds, lambda: ftp.enter(said, password))
-            yield FtpsSession(said, ftp, aside)
+                await runner.run(4 * settings.timeout_seconds, lambda: ftp.connect_and_login(settings, password))
+            yield FtpsSession(settings, ftp, runner)
             with suppress(*ftplib.all_errors):
-                await aside.run(min(said.timeout_seconds, 5), ftp.quit)
+                await runner.run(min(settings.timeout_seconds, 5), ftp.quit)
         finally:
-            aside.close()
+            runner.close()
 
     def _password(self) -> str:
         return read_secret(self._connection.password_file or Path())  # never the latter: the settings see to it
@@ -75,13 +75,13 @@ class FtpsRemote:
 class FtpsSession:
     """One control connection, logged in."""
 
-    def __init__(self, connection: Connection, ftp: FtpClient, aside: Aside) -> None:
+    def __init__(self, connection: Connection, ftp: FtpClient, runner: BlockingCallRunner) -> None:
         self._address = connection.address
-        self._whole = connection.transfer_seconds
+        self._transfer_timeout = connection.transfer_seconds
         self._ftp = ftp
-        self._aside = aside
+        self._runner = runner
 
-    async def entries(self, folder: str, wanted: Wanted) -> list[Entry]:
+    async def entries(self, folder: str, wanted: NameFilter) -> list[Entry]:
         """List by MLSD, or by asking for each wanted name's size and time where the server does not have that."""
         return await self._run(folder, lambda: self._ftp.entries(wanted, f"{self._address}: folder '{folder}'"))
 
@@ -91,16 +91,16 @@ class FtpsSession:
 
     async def fetch(self, folder: str, name: str, sink: Sink) -> None:
         """Retrieve (RETR)."""
-        await self._run(folder, lambda: self._ftp.retrbinary(f"RETR {wire(name)}", sink, BLOCK))
+        await self._run(folder, lambda: self._ftp.retrbinary(f"RETR {to_wire(name)}", sink, BLOCK_BYTES))
 
     async def put(self, folder: str, name: str, path: Path) -> None:
         """Store (STOR)."""
-        with opened(path) as local:
-            source = _Source(lambda: read_block(local))
+        with open_local_file(path) as local:
+            source = _BlockReader(lambda: read_block(local))
 
             def store() -> None:
                 try:
-                    self._ftp.storbinary(f"STOR {wire(name)}", source, BLOCK)
+                    self._ftp.storbinary(f"STOR {to_wire(name)}", source, BLOCK_BYTES)
                 except (TimeoutError, ftplib.Error):
                     raise
                 except OSError:
@@ -114,14 +114,14 @@ class FtpsSession:
 
     async def rename(self, folder: str, name: str, to: str) -> None:
         """Rename (RNFR, RNTO)."""
-        await self._run(folder, lambda: self._ftp.rename(wire(name), wire(to)))
+        await self._run(folder, lambda: self._ftp.rename(to_wire(name), to_wire(to)))
 
     async def remove(self, folder: str, name: str) -> None:
         """Delete (DELE). A refusal counts only when the file is still there."""
 
         def remove() -> None:
             try:
-                self._ftp.delete(wire(name))
+                self._ftp.delete(to_wire(name))
             except ftplib.error_perm:
                 if self._ftp.find(name) is not None:
                     raise
@@ -130,14 +130,14 @@ class FtpsSession:
 
     async def _run(self, folder: str, call: Callable[[], T]) -> T:
         def in_folder() -> T:
-            self._ftp.enter_folder(folder)
+            self._ftp.change_folder(folder)
             return call()
 
-        with _explained(self._address, folder):
-            return await self._aside.run(self._whole, in_folder)
+        with _translate_errors(self._address, folder):
+            return await self._runner.run(self._transfer_timeout, in_folder)
 
 
-class _Source:
+class _BlockReader:
     """What ``storbinary`` takes for a file."""
 
     def __init__(self, read: Callable[[], bytes]) -> None:
@@ -149,7 +149,7 @@ class _Source:
 
 
 @contextmanager
-def _login_explained(address: str) -> Iterator[None]:
+def _translate_login_errors(address: str) -> Iterator[None]:
     """Translate login failures into unavailable, refused or untrusted errors.
 
     The server's own text is not quoted, as it may contain anything.
@@ -169,12 +169,12 @@ def _login_explained(address: str) -> Iterator[None]:
 
 
 @contextmanager
-def _explained(address: str, folder: str) -> Iterator[None]:
+def _translate_errors(address: str, folder: str) -> Iterator[None]:
     try:
         yield
     except ftplib.Error as error:
         answer = str(error)[:3]
-        if answer in _CLOSED:
+        if answer in _NO_ACCESS_REPLIES:
             raise TransportFolderError(
                 f"{address}: folder '{folder}' or a file in it is not there, or our login may not do this there "
                 f"(answer {answer})"

@@ -9,23 +9,23 @@ from typing import BinaryIO, Final
 
 from shared.errors import StorageUnavailableError, TransportUnavailableError
 from shared.files import create_private_file
-from shared.transport.port import BLOCK
+from shared.transport.port import BLOCK_BYTES
 
-_UNFINISHED: Final = ".collecting."
+_PARTIAL_PREFIX: Final = ".collecting."
 """The name prefix of partial downloads. Names that start with a dot are ignored by readers."""
 
 
-class Landing:
+class AtomicDownload:
     """A download into ``folder``: hidden while it is written, and renamed once complete."""
 
     def __init__(self, folder: Path, name: str, size: int) -> None:
         """Create the hidden file. Like every method here, raises StorageUnavailableError on a disk error."""
         self._size = size
         self._path = folder / name
-        self._part = folder / f"{_UNFINISHED}{name}.part"
+        self._part = folder / f"{_PARTIAL_PREFIX}{name}.part"
         self._digest = hashlib.sha256()
         self.received = 0
-        with storage_explained():
+        with translate_storage_errors():
             folder.mkdir(parents=True, exist_ok=True)
             self._file = create_private_file(self._part)
 
@@ -40,7 +40,7 @@ class Landing:
         if self.received > self._size:
             raise TransportUnavailableError("a file grew while it was fetched")
         self._digest.update(block)
-        with storage_explained():
+        with translate_storage_errors():
             self._file.write(block)
 
     def finish(self, mtime_ns: int) -> None:
@@ -49,7 +49,7 @@ class Landing:
         That time identifies a file that is fetched again, after a crash before it was recorded, as the one already
         here.
         """
-        with storage_explained():
+        with translate_storage_errors():
             self._file.flush()
             os.fsync(self._file.fileno())
             self._file.close()
@@ -69,23 +69,23 @@ class Landing:
 
 def clear_unfinished(folder: Path) -> None:
     """Remove what a process that was killed left half written. Nobody else may be fetching into the folder."""
-    with storage_explained():
-        for path in folder.glob(f"{_UNFINISHED}*.part"):
+    with translate_storage_errors():
+        for path in folder.glob(f"{_PARTIAL_PREFIX}*.part"):
             path.unlink(missing_ok=True)
 
 
 @contextmanager
-def opened(path: Path) -> Iterator[BinaryIO]:
+def open_local_file(path: Path) -> Iterator[BinaryIO]:
     """Open a local file to be read. Raises StorageUnavailableError."""
-    with storage_explained():
+    with translate_storage_errors():
         file = path.open("rb")
     with file:
         yield file
 
 
-def read_block(file: BinaryIO, length: int = BLOCK) -> bytes:
+def read_block(file: BinaryIO, length: int = BLOCK_BYTES) -> bytes:
     """Read the next block. Raises StorageUnavailableError."""
-    with storage_explained():
+    with translate_storage_errors():
         return file.read(length)
 
 
@@ -99,7 +99,7 @@ def sync_folder(folder: Path) -> None:
 
 
 @contextmanager
-def storage_explained() -> Iterator[None]:
+def translate_storage_errors() -> Iterator[None]:
     """Translate local file system errors into StorageUnavailableError."""
     try:
         yield

@@ -3,14 +3,14 @@
 from fnmatch import fnmatchcase
 from typing import Final
 
-from shared.saved.names import is_passed_over
-from shared.transport.port import Wanted
+from shared.saved.names import is_ignored_name
+from shared.transport.port import NameFilter
 
-LONGEST_NAME: Final = 200
+MAX_NAME_BYTES: Final = 200
 """Bytes. Names here may have 255, and a file that is being fetched has a few more than its own."""
 
 
-def decoded(name: str | bytes) -> str:
+def decode_name(name: str | bytes) -> str:
     """Return a name as text, empty when it is not UTF-8: no profile has such a name, and no database would take it."""
     try:
         return name.decode() if isinstance(name, bytes) else name.encode().decode()
@@ -23,12 +23,12 @@ def is_safe(name: str) -> bool:
     return (
         name.isprintable()
         and not set(name) & {"/", "\\"}
-        and not is_passed_over(name)
-        and 0 < len(name.encode()) <= LONGEST_NAME
+        and not is_ignored_name(name)
+        and 0 < len(name.encode()) <= MAX_NAME_BYTES
     )
 
 
-def wanted_by(pattern: str) -> Wanted:
+def create_name_filter(pattern: str) -> NameFilter:
     """Return a filter for safe names that match a glob pattern, ignoring case."""
     folded = pattern.lower()
     return lambda name: is_safe(name) and fnmatchcase(name.lower(), folded)

@@ -11,13 +11,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, Protocol
 
-BLOCK: Final = 256 * 1024
+BLOCK_BYTES: Final = 256 * 1024
 """Bytes moved in one step."""
 
-LONGEST_LISTING: Final = 100_000
+MAX_LISTING_ENTRIES: Final = 100_000
 """Names listed per folder, to bound memory. More means that the folder is never cleared."""
 
-Wanted = Callable[[str], bool]
+NameFilter = Callable[[str], bool]
 Sink = Callable[[bytes], None]
 """Takes the blocks of a file in order; called from whatever thread has them. What it raises ends the transfer."""
 
@@ -35,7 +35,7 @@ class Entry:
 class Session(Protocol):
     """An open connection to a remote. ``folder`` is as in the connection's settings."""
 
-    async def entries(self, folder: str, wanted: Wanted) -> list[Entry]:
+    async def entries(self, folder: str, wanted: NameFilter) -> list[Entry]:
         """Return the plain files of a folder whose names are wanted, in no order."""
         ...
 

@@ -7,7 +7,7 @@ from typing import Final
 from shared.config_types.connections import Connection
 from shared.transport.port import Remote, Session
 
-_MADE_BY: Final = {
+_REMOTE_CLASSES: Final = {
     "folder": ("shared.transport.folder", "FolderRemote"),
     "ftps": ("shared.transport.ftps", "FtpsRemote"),
     "sftp": ("shared.transport.sftp", "SftpRemote"),
@@ -15,7 +15,7 @@ _MADE_BY: Final = {
 """Imported lazily, because loading the SSH library takes half a second."""
 
 
-class LaterRemote:
+class LazyRemote:
     """A remote that reads its secret files on each connection.
 
     An unusable secret blocks only its own connection, and a replacement is picked up automatically.
@@ -31,6 +31,6 @@ class LaterRemote:
 
 def make_remote(connection: Connection) -> Remote:
     """Create the remote for a connection. Raises ConfigurationError when a secret file cannot be used."""
-    module, name = _MADE_BY[connection.transport]
-    made: Remote = getattr(import_module(module), name)(connection)
-    return made
+    module, name = _REMOTE_CLASSES[connection.transport]
+    remote: Remote = getattr(import_module(module), name)(connection)
+    return remote

@@ -17,13 +17,13 @@ from shared.errors import (
     TransportUntrustedError,
 )
 from shared.saved.secrets import read_key, read_secret
-from shared.transport.local import opened, read_block
-from shared.transport.names import decoded
-from shared.transport.port import BLOCK, LONGEST_LISTING, Entry, Session, Sink, Wanted
+from shared.transport.local import open_local_file, read_block
+from shared.transport.names import decode_name
+from shared.transport.port import BLOCK_BYTES, MAX_LISTING_ENTRIES, Entry, Session, Sink, NameFilter
 
 KEEPALIVE_SECONDS: Final = 15
 
-LEAST_BLOCK: Final = 32 * 1024
+MIN_BLOCK_BYTES: Final = 32 * 1024
 """The request size that every server supports, used if it does not report a limit."""
 
 _SIGNATURES: Final = {
@@ -35,9 +35,9 @@ _SIGNATURES: Final = {
 }
 """How a host key of each type may sign. SHA-1, which old servers use with RSA keys, is not among them."""
 
-_PLAIN: Final = (asyncssh.FILEXFER_TYPE_REGULAR, asyncssh.FILEXFER_TYPE_UNKNOWN)
+_REGULAR_FILE_TYPES: Final = (asyncssh.FILEXFER_TYPE_REGULAR, asyncssh.FILEXFER_TYPE_UNKNOWN)
 _MISSING: Final = (asyncssh.SFTPNoSuchFile, asyncssh.SFTPNoSuchPath)
-_CLOSED: Final = (asyncssh.SFTPPermissionDenied, asyncssh.SFTPWriteProtect, *_MISSING)
+_NO_ACCESS_ERRORS: Final = (asyncssh.SFTPPermissionDenied, asyncssh.SFTPWriteProtect, *_MISSING)
 
 
 class SftpRemote:
@@ -51,55 +51,55 @@ class SftpRemote:
 
     def open(self) -> AbstractAsyncContextManager[Session]:
         """Connect."""
-        return self._opened()
+        return self._open_session()
 
     @asynccontextmanager
-    async def _opened(self) -> AsyncIterator[Session]:
-        wait = self._connection.timeout_seconds
-        with _login_explained(self._connection.address):
-            async with asyncio.timeout(2 * wait):
-                way = await self._connect(wait)
+    async def _open_session(self) -> AsyncIterator[Session]:
+        timeout_seconds = self._connection.timeout_seconds
+        with _translate_login_errors(self._connection.address):
+            async with asyncio.timeout(2 * timeout_seconds):
+                ssh = await self._connect(timeout_seconds)
         try:
-            with _explained(self._connection.address):
-                async with asyncio.timeout(wait):
-                    client = await way.start_sftp_client()
+            with _translate_errors(self._connection.address):
+                async with asyncio.timeout(timeout_seconds):
+                    client = await ssh.start_sftp_client()
             yield SftpSession(self._connection, client)
         finally:
-            way.close()
+            ssh.close()
             with suppress(TimeoutError, OSError, asyncssh.Error):
-                async with asyncio.timeout(min(wait, 5)):
-                    await way.wait_closed()
-            way.abort()
+                async with asyncio.timeout(min(timeout_seconds, 5)):
+                    await ssh.wait_closed()
+            ssh.abort()
 
-    async def _connect(self, wait: float) -> asyncssh.SSHClientConnection:
-        said = self._connection
+    async def _connect(self, timeout_seconds: float) -> asyncssh.SSHClientConnection:
+        settings = self._connection
         pinned = self._host_keys()
         return await asyncssh.connect(
-            said.host,
-            said.port_number,
-            username=said.user,
+            settings.host,
+            settings.port_number,
+            username=settings.user,
             known_hosts=(pinned, [], []),
             server_host_key_algs=_algorithms(pinned),
             x509_trusted_certs=None,
             config=None,
             agent_path=None,
             gss_host=None,
-            connect_timeout=wait,
-            login_timeout=wait,
+            connect_timeout=timeout_seconds,
+            login_timeout=timeout_seconds,
             keepalive_interval=KEEPALIVE_SECONDS,
             keepalive_count_max=2,
             **self._credentials(),
         )
 
     def _credentials(self) -> dict[str, Any]:
-        said = self._connection
-        if said.password_file is not None:
-            ways = ("password", "keyboard-interactive")
-            return {"password": read_secret(said.password_file), "client_keys": None, "preferred_auth": ways}
-        key_file = said.key_file or Path()  # never the latter: the settings see to it
-        phrase = read_secret(said.key_passphrase_file) if said.key_passphrase_file else None
+        settings = self._connection
+        if settings.password_file is not None:
+            methods = ("password", "keyboard-interactive")
+            return {"password": read_secret(settings.password_file), "client_keys": None, "preferred_auth": methods}
+        key_file = settings.key_file or Path()  # never the latter: the settings see to it
+        passphrase = read_secret(settings.key_passphrase_file) if settings.key_passphrase_file else None
         try:
-            key = asyncssh.import_private_key(read_key(key_file), phrase)
+            key = asyncssh.import_private_key(read_key(key_file), passphrase)
         except (asyncssh.KeyImportError, asyncssh.KeyEncryptionError) as error:
             raise ConfigurationError(
                 f"{key_file}: not a private key, or not with this passphrase; a key that has one must be in PKCS 8 form"
@@ -112,8 +112,8 @@ class SftpRemote:
             lines = check_host_keys(read_key(file) if file else self._connection.host_key)
             return [asyncssh.import_public_key(line) for line in lines]
         except (ValueError, asyncssh.KeyImportError) as error:
-            place = file or f"the host key of {self._connection.address}"
-            raise ConfigurationError(f"{place}: {error if type(error) is ValueError else 'not a key'}") from None
+            location = file or f"the host key of {self._connection.address}"
+            raise ConfigurationError(f"{location}: {error if type(error) is ValueError else 'not a key'}") from None
 
 
 class SftpSession:
@@ -121,49 +121,49 @@ class SftpSession:
 
     def __init__(self, connection: Connection, client: asyncssh.SFTPClient) -> None:
         self._address = connection.address
-        self._step = connection.timeout_seconds
-        self._whole = connection.transfer_seconds
+        self._step_timeout = connection.timeout_seconds
+        self._transfer_timeout = connection.transfer_seconds
         self._client = client
-        self._read_length = min(BLOCK, max(LEAST_BLOCK, client.limits.max_read_len))
-        self._write_length = min(BLOCK, max(LEAST_BLOCK, client.limits.max_write_len))
+        self._read_length = min(BLOCK_BYTES, max(MIN_BLOCK_BYTES, client.limits.max_read_len))
+        self._write_length = min(BLOCK_BYTES, max(MIN_BLOCK_BYTES, client.limits.max_write_len))
 
-    async def entries(self, folder: str, wanted: Wanted) -> list[Entry]:
+    async def entries(self, folder: str, wanted: NameFilter) -> list[Entry]:
         """List by SSH_FXP_READDIR, a few names at a time."""
-        found: list[Entry] = []
-        seen = 0
-        with _explained(self._address, folder):
+        files: list[Entry] = []
+        count = 0
+        with _translate_errors(self._address, folder):
             listing = cast("AsyncGenerator[asyncssh.SFTPName, None]", self._client.scandir(_path(folder)))
-            async with asyncio.timeout(self._whole), aclosing(listing) as names:
-                while (said := await self._next(names)) is not None:
-                    seen += 1
-                    name = decoded(said.filename)
-                    if name and wanted(name) and (entry := _entry(name, said.attrs)):
-                        found.append(entry)
-                    if seen > LONGEST_LISTING:
+            async with asyncio.timeout(self._transfer_timeout), aclosing(listing) as names:
+                while (item := await self._next(names)) is not None:
+                    count += 1
+                    name = decode_name(item.filename)
+                    if name and wanted(name) and (entry := _entry(name, item.attrs)):
+                        files.append(entry)
+                    if count > MAX_LISTING_ENTRIES:
                         break
-        if seen > LONGEST_LISTING:
-            raise TransportFolderError(f"{self._address}: folder '{folder}' holds more than {LONGEST_LISTING} names")
-        return found
+        if count > MAX_LISTING_ENTRIES:
+            raise TransportFolderError(f"{self._address}: folder '{folder}' holds more than {MAX_LISTING_ENTRIES} names")
+        return files
 
     async def _next(self, names: AsyncIterator[asyncssh.SFTPName]) -> asyncssh.SFTPName | None:
-        async with asyncio.timeout(self._step):
+        async with asyncio.timeout(self._step_timeout):
             return await anext(names, None)
 
     async def find(self, folder: str, name: str) -> Entry | None:
         """Ask by SSH_FXP_LSTAT."""
-        with _explained(self._address, folder):
+        with _translate_errors(self._address, folder):
             try:
-                async with asyncio.timeout(self._step):
+                async with asyncio.timeout(self._step_timeout):
                     return _entry(name, await self._client.lstat(_path(folder, name)))
             except _MISSING:
                 return None
 
     async def fetch(self, folder: str, name: str, sink: Sink) -> None:
         """Read block by block."""
-        with _explained(self._address, folder):
-            async with asyncio.timeout(self._whole), self._opened(folder, name, "rb") as file:
+        with _translate_errors(self._address, folder):
+            async with asyncio.timeout(self._transfer_timeout), self._open_file(folder, name, "rb") as file:
                 while True:
-                    async with asyncio.timeout(self._step):
+                    async with asyncio.timeout(self._step_timeout):
                         block: bytes = await file.read(self._read_length)
                     if not block:
                         return
@@ -171,32 +171,32 @@ class SftpSession:
 
     async def put(self, folder: str, name: str, path: Path) -> None:
         """Write block by block."""
-        with opened(path) as local, _explained(self._address, folder):
-            async with asyncio.timeout(self._whole), self._opened(folder, name, "wb") as file:
+        with open_local_file(path) as local, _translate_errors(self._address, folder):
+            async with asyncio.timeout(self._transfer_timeout), self._open_file(folder, name, "wb") as file:
                 while block := await asyncio.to_thread(read_block, local, self._write_length):
-                    async with asyncio.timeout(self._step):
+                    async with asyncio.timeout(self._step_timeout):
                         await file.write(block)
 
     async def rename(self, folder: str, name: str, to: str) -> None:
         """Rename in the old way of SFTP, which fails when the name is taken."""
-        with _explained(self._address, folder):
-            async with asyncio.timeout(self._step):
+        with _translate_errors(self._address, folder):
+            async with asyncio.timeout(self._step_timeout):
                 await self._client.rename(_path(folder, name), _path(folder, to))
 
     async def remove(self, folder: str, name: str) -> None:
         """Remove a file."""
-        with _explained(self._address, folder), suppress(*_MISSING):
-            async with asyncio.timeout(self._step):
+        with _translate_errors(self._address, folder), suppress(*_MISSING):
+            async with asyncio.timeout(self._step_timeout):
                 await self._client.remove(_path(folder, name))
 
     @asynccontextmanager
-    async def _opened(self, folder: str, name: str, mode: str) -> AsyncIterator[Any]:
-        async with asyncio.timeout(self._step):
+    async def _open_file(self, folder: str, name: str, mode: str) -> AsyncIterator[Any]:
+        async with asyncio.timeout(self._step_timeout):
             # No requests side by side (block size 0): of those that are cut off together asyncssh forgets all but one,
             # whose failures then turn up where nobody can handle them.
             file = await self._client.open(_path(folder, name), mode, encoding=None, block_size=0)
         yield file  # after a failure the handle ends with the session
-        async with asyncio.timeout(self._step):  # a server may tell only now that a write failed
+        async with asyncio.timeout(self._step_timeout):  # a server may tell only now that a write failed
             await file.close()
 
 
@@ -215,13 +215,13 @@ def _path(folder: str, name: str = "") -> bytes:
 
 
 def _entry(name: str, attrs: asyncssh.SFTPAttrs) -> Entry | None:
-    if attrs.type not in _PLAIN or attrs.size is None:
+    if attrs.type not in _REGULAR_FILE_TYPES or attrs.size is None:
         return None
     return Entry(name, attrs.size, (attrs.mtime or 0) * 1_000_000_000 + (attrs.mtime_ns or 0))
 
 
 @contextmanager
-def _login_explained(address: str) -> Iterator[None]:
+def _translate_login_errors(address: str) -> Iterator[None]:
     """Translate login failures into unavailable, refused or untrusted errors.
 
     The server's own text is not quoted, as it may contain anything.
@@ -242,10 +242,10 @@ def _login_explained(address: str) -> Iterator[None]:
 
 
 @contextmanager
-def _explained(address: str, folder: str = "") -> Iterator[None]:
+def _translate_errors(address: str, folder: str = "") -> Iterator[None]:
     try:
         yield
-    except _CLOSED as error:
+    except _NO_ACCESS_ERRORS as error:
         raise TransportFolderError(
             f"{address}: folder '{folder}' or a file in it is not there, or our login may not do this there "
             f"({type(error).__name__})"

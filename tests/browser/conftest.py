@@ -20,7 +20,7 @@ import uvicorn
 from playwright.sync_api import Browser, expect, sync_playwright
 
 from esrbridge.local.processes import free_ports
-from services.console.web.app import provider_of
+from services.console.web.app import create_identity_provider
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
 from tests.service.console.web.rig import Web, web
@@ -113,7 +113,7 @@ def serving(
     async def serve() -> None:
         console = settings(url)
         trusts = (TrustConfig(vpd="991"), TrustConfig(vpd="992"))
-        provider = provider_of(BridgeConfig(trusts=trusts, console=console))
+        provider = create_identity_provider(BridgeConfig(trusts=trusts, console=console))
         async with web(database, password, demo=demo, console=console, provider=provider) as site:
             config = uvicorn.Config(site.pages, host="127.0.0.1", port=port, log_config=None, lifespan="off")
             server.append(uvicorn.Server(config))

@@ -113,7 +113,7 @@ def sign_in(
     context.add_cookies(
         [
             {
-                "name": served.site.site.cookie("session"), "value": cookie, "domain": "127.0.0.1", "path": "/",
+                "name": served.site.site.cookie_name("session"), "value": cookie, "domain": "127.0.0.1", "path": "/",
                 "secure": True, "httpOnly": True, "sameSite": "Lax",
             }
         ]

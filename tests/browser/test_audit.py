@@ -4,7 +4,7 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, expect
 
-from services.console.dead_letters.actions import Operator
+from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.search import Search, Selection
 from tests.browser.conftest import Served
 from tests.browser.looking import looking, sign_in
@@ -18,10 +18,10 @@ async def busy(site: Web) -> None:
     """Let somebody do more than a page of deeds, and look at something."""
     for number in range(1, 61):
         await site.letter(number)
-    operator = Operator(site.site.work, "busy-operator")
+    operator = DeadLetterCommands(site.site.work, "busy-operator")
     await operator.assign("991", Selection(search=Search()), "person-2", "his ward")
     await operator.edit("991", "letter-1", {"last_name": "Mended"}, "typing error")
-    await site.site.sessions.write_down(
+    await site.site.sessions.record_audit(
         "991", "looks-at-things", "revealed", subject="letter-1", column="last_name", why="a caller asks"
     )
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from playwright.sync_api import Browser, expect
 
-from shared.saved.workbooks import sheets_of
+from shared.saved.workbooks import read_sheets
 from tests.browser.conftest import Served
 from tests.browser.looking import looking, sign_in
 from tests.browser.test_journeys import press, tab_to, type_in
@@ -65,7 +65,7 @@ def test_from_the_chart_to_the_names_with_the_keyboard(
         expect(page.get_by_text(NAME).first).to_be_visible()
         seen.at("compliance-people-named")
     with (tmp_path / "figures.xlsx").open("rb") as file:
-        assert "Resuscitation" in [cell for row in sheets_of(file)[0].rows() for cell in row.cells]
+        assert "Resuscitation" in [cell for row in read_sheets(file)[0].rows() for cell in row.cells]
 
 
 def test_the_page_prints_on_one_sheet(browser: Browser, axe: str, console: Served) -> None:

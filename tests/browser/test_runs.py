@@ -4,9 +4,9 @@ from collections.abc import Mapping
 
 from playwright.sync_api import Browser, expect
 
-from services.console.limits import Limits
-from services.console.runs.planning import Planner
-from services.console.runs.running import Runner
+from services.console.limits import DeadLetterLimits
+from services.console.runs.planning import BulkPlanner
+from services.console.runs.running import BulkRunner
 from shared.config.console import RoleName
 from tests.browser.conftest import Served
 from tests.browser.looking import looking, sign_in
@@ -19,7 +19,7 @@ PERSONS: Mapping[str, RoleName] = {"person-1": "operator", "person-2": "approver
 
 
 async def run(site: Web) -> None:
-    runner = Runner(site.site.work, Planner(site.site.work, limits=Limits()))
+    runner = BulkRunner(site.site.work, BulkPlanner(site.site.work, limits=DeadLetterLimits()))
     while await runner.run():
         pass
 

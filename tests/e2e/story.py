@@ -16,8 +16,8 @@ from services.ingest import store as ingest
 from services.outbound import store as outbound
 from services.people import store as people
 from shared.accounting import Fate
-from shared.db.engine import Reader
-from shared.db.ledger import Ledger
+from shared.db.engine import TrustReader
+from shared.db.ledger import OutcomeLedger
 
 SAMPLES = Path(__file__).parent.parent / "samples"
 
@@ -143,29 +143,29 @@ def _file(vpd: str, name: str, created: str, previous: str, current: str, lines:
     return ("\r\n".join([header, *data, f"TRL~{len(data)}"]) + "\r\n").encode("iso-8859-1")
 
 
-async def observe(readers: Mapping[str, Reader], lms: SandboxLms, vpd: str) -> dict[str, Any]:
+async def observe(readers: Mapping[str, TrustReader], lms: SandboxLms, vpd: str) -> dict[str, Any]:
     """Return the final state: every person, account, certification, completion and line."""
     async with readers["people"].trust(vpd) as connection:
-        states = {one: await people.person(connection, vpd, one) for one in PEOPLE}
+        states = {one: await people.get_person(connection, vpd, one) for one in PEOPLE}
     async with readers["ingest"].trust(vpd) as connection:
-        files = {file["name"]: file["status"] for file in await ingest.overview(connection, vpd)}
+        files = {file["name"]: file["status"] for file in await ingest.list_all(connection, vpd)}
         lines = {
             (name, one.line): one.fate
             for name in files
-            for block in await Ledger("ingest").blocks(connection, (vpd, name))
+            for block in await OutcomeLedger("ingest").list_blocks(connection, (vpd, name))
             for one in block.lines()
         }
     async with readers["outbound"].trust(vpd) as connection:
-        counts = await outbound.counts(connection, vpd)
+        counts = await outbound.count_by_state(connection, vpd)
     async with readers["confirmations"].trust(vpd) as connection:
         items = {
             item["sent"]["reference"]: (item["state"], item["code"])
-            for item in await confirmations.items(connection, vpd)
+            for item in await confirmations.list_items(connection, vpd)
         }
     async with readers["competency"].trust(vpd) as connection:
         verdicts = await competency.count_by_verdict(connection, vpd)
     async with readers["console"].trust(vpd) as connection:
-        letters = {state: len(await console.listing(connection, vpd, state=state)) for state in LETTER_STATES}
+        letters = {state: len(await console.list_letters(connection, vpd, state=state)) for state in LETTER_STATES}
     certifications = lms.certifications()
     return {
         "people": {one: state and (state["state"], state.get("email", "")) for one, state in states.items()},

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from esrbridge.embedded import as_role
-from shared.db.engine import Reader, make_engine
+from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
 from tests.e2e import story
 from tests.e2e.stack import TOKEN, Stack
@@ -127,13 +127,13 @@ async def observe(stack: Stack, vpd: str) -> dict[str, Any]:
 
 
 @asynccontextmanager
-async def _readers(stack: Stack) -> AsyncIterator[dict[str, Reader]]:
+async def _readers(stack: Stack) -> AsyncIterator[dict[str, TrustReader]]:
     engines = {
         service: make_engine(as_role(stack.database, service, stack.passwords[service]), name="observer", pool=2)
         for service in SERVICES
     }
     try:
-        yield {service: Reader(engine, service) for service, engine in engines.items()}
+        yield {service: TrustReader(engine, service) for service, engine in engines.items()}
     finally:
         for engine in engines.values():
             await engine.dispose()

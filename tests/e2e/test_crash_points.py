@@ -22,7 +22,7 @@ from sqlalchemy.engine import Engine
 from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.lms import IN_PROCESS, embedded_site
 from services.console import store as console
-from services.console.dead_letters.actions import Operator
+from services.console.dead_letters.actions import DeadLetterCommands
 from shared.clock import FixedClock
 from shared.config import load_config
 from shared.messaging.memory import MemoryBroker, MemorySubscription
@@ -144,9 +144,9 @@ async def _tell(folder: Path) -> dict[str, Any]:
 async def _mend(bridge: Bridge) -> None:
     """Mend the dead letter, unless that was done before the death."""
     async with bridge.readers["console"].trust(VPD) as connection:
-        letters = await console.listing(connection, VPD)
+        letters = await console.list_letters(connection, VPD)
     for letter in letters:
-        operator = Operator(bridge.components["console"].work, "test")
+        operator = DeadLetterCommands(bridge.components["console"].work, "test")
         await operator.edit(VPD, letter.id, {"date_from": "2026-02-28"}, "typing error")
         await operator.replay(VPD, letter.id, "mended")
     await bridge.until_idle()

@@ -11,7 +11,7 @@ import pytest
 from esrbridge.embedded import archive_of
 from esrbridge.once import log_file
 from services.ingest.towards_esr import answers as answers_module
-from services.ingest.towards_esr.requests import FileActionError, Requests
+from services.ingest.towards_esr.requests import FileActionError, FullFileRequester
 from shared.errors import TransientError
 from shared.esr.profile import load_profile
 from tests.e2e import feed, story
@@ -187,7 +187,7 @@ async def test_a_confirmation_that_could_not_be_put_down_is_delivered_later_byte
         raise OSError(28, "No space left on device")
 
     with monkeypatch.context() as patch:
-        patch.setattr(answers_module, "copy_file", full_disk)
+        patch.setattr(answers_module, "copy_atomically", full_disk)
         trust.put(story.FIRST_CHANGES, story.sample(trust.vpd, story.FIRST_CHANGES))
         with pytest.raises(OSError, match="No space"):
             await trust.night()
@@ -351,10 +351,10 @@ async def test_a_requested_full_file_leaves_neither_gap_nor_overlap(staffed: Tru
     lost = put(staffed, DAY + timedelta(days=2), 2, [2002])  # the window before it never came
     await staffed.night()
     profiles = {staffed.vpd: load_profile("esr-cstf")}
-    desk = Requests(staffed.bridge.components["ingest"].work, profiles, staffed.folder)
+    desk = FullFileRequester(staffed.bridge.components["ingest"].work, profiles, staffed.folder)
 
-    asked = await desk.ask(staffed.vpd, "a.nother", "a day is missing")
-    again = await desk.ask(staffed.vpd, "a.nother", "asked twice")
+    asked = await desk.request(staffed.vpd, "a.nother", "a day is missing")
+    again = await desk.request(staffed.vpd, "a.nother", "asked twice")
     report = await staffed.night()
 
     assert asked == again

@@ -14,7 +14,7 @@ import pytest
 
 from esrbridge.once import log_file
 from services.console import store as console
-from services.console.dead_letters.actions import Operator
+from services.console.dead_letters.actions import DeadLetterCommands
 from services.ingest.splitting import files as splitter
 from shared.accounting import Fate
 from shared.errors import ConfigurationError, FileRefusedError
@@ -96,7 +96,7 @@ async def test_incident_6_a_record_is_corrected_and_replayed_and_the_change_is_k
     assert (letter["code"], letter["line"]) == ("R106", 2)
 
     work = staffed.bridge.components["console"].work
-    operator = Operator(work, "a.nother")
+    operator = DeadLetterCommands(work, "a.nother")
     await operator.edit(staffed.vpd, letter["id"], {"last_name": "O'Sample"}, "a control character in the name")
     await operator.replay(staffed.vpd, letter["id"], "mended")
     report = await staffed.night()
@@ -104,7 +104,7 @@ async def test_incident_6_a_record_is_corrected_and_replayed_and_the_change_is_k
     assert report["dead_letters"] == {}
     assert (await staffed.fates(feed.name(staffed.vpd, on, 2)))[2] is Fate.APPLIED
     async with work.engine.connect() as connection:
-        row = await console.find(connection, staffed.vpd, letter["id"])
+        row = await console.find_letter(connection, staffed.vpd, letter["id"])
         actions = (await connection.execute(console.ACTIONS.select().where(console.ACTIONS.c.vpd == staffed.vpd))).all()
     assert row is not None
     assert b"\xef\xbf\xbd" in bytes(row.message)  # the record as it came, its bad character replaced
@@ -152,7 +152,7 @@ async def test_incident_7_batches_stay_bounded_however_many_records_a_file_holds
     staffed: Trust, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """More than five hundred records in one call restarted a service."""
-    monkeypatch.setattr(splitter, "IN_FLIGHT", 1_000)
+    monkeypatch.setattr(splitter, "MAX_IN_FLIGHT", 1_000)
     loads = _Loads()
     loads.watch(staffed)
     name = put(staffed, DAY + timedelta(days=1), 2, range(2001, 4501))
@@ -257,7 +257,7 @@ async def test_incident_10_what_was_not_exported_one_night_is_exported_once_when
     nights = learning.bridge.components["outbound"].nights
     assert nights is not None
     async with learning.bridge.readers["outbound"].trust(learning.vpd) as connection:
-        (missed,) = (await nights.book.overview(connection, learning.vpd, date(2026, 3, 3)))["steps"]
+        (missed,) = (await nights.history.get_overview(connection, learning.vpd, date(2026, 3, 3)))["steps"]
     assert (missed["state"], missed["late"], missed["result"]["completions"]) == ("done", True, 2)
 
 
@@ -268,7 +268,7 @@ async def test_incident_10_any_step_can_be_run_again_for_its_night_and_nothing_i
     nights = learning.bridge.components["outbound"].nights
     assert nights is not None
     night = date(2026, 3, 3)
-    told = [await nights.again(learning.vpd, "completion-file", night, "a.nother", "missed") for _ in range(3)]
+    told = [await nights.run_manually(learning.vpd, "completion-file", night, "a.nother", "missed") for _ in range(3)]
     await learning.bridge.until_idle(at_once=False)
 
     assert [one["result"]["completions"] for one in told] == [2, 0, 0]
@@ -276,7 +276,7 @@ async def test_incident_10_any_step_can_be_run_again_for_its_night_and_nothing_i
     assert [one["who"] for one in told[-1]["steps"][0]["asked"]] == ["a.nother"] * 3
     for name, part in learning.bridge.components.items():
         for step in part.nights.steps(learning.vpd) if part.nights else ():
-            again = await part.nights.again(learning.vpd, step, night, "a.nother", "an exercise")  # type: ignore[union-attr]
+            again = await part.nights.run_manually(learning.vpd, step, night, "a.nother", "an exercise")  # type: ignore[union-attr]
             assert (name, step, again["code"]) == (name, step, "")
     await learning.bridge.until_idle(at_once=False)
     assert _references(learning) == [_both(learning)]
@@ -286,7 +286,7 @@ async def test_incident_13_silence_alerts_and_the_backlog_drains_in_order_with_b
     staffed: Trust, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """ESR sent nothing for three days, then several days' files within two."""
-    monkeypatch.setattr(splitter, "IN_FLIGHT", 500)
+    monkeypatch.setattr(splitter, "MAX_IN_FLIGHT", 500)
     later(staffed, days=3)
     report = await staffed.night()
     assert report["events"]["ingest.FeedSilent"] == 1
@@ -311,7 +311,7 @@ async def test_incident_13_the_completion_file_leaves_on_time_while_the_backlog_
         _set(learning, f"2026-03-0{day}T18:00")
         await learning.bridge.until_idle(at_once=False)
     assert len(learning.sent("CMP")) == 1
-    monkeypatch.setattr(splitter, "IN_FLIGHT", 100)
+    monkeypatch.setattr(splitter, "MAX_IN_FLIGHT", 100)
     _set(learning, "2026-03-07T17:30")
     rows = ["reference,user_idnumber,certification_idnumber,completed_at,expires_on,course_idnumber,method"]
     rows.append(f"C0000000006,{learning.vpd}-9000001,BLS,2026-03-07T12:00:00+00:00,2027-03-07,BLS-F2F,Course")

@@ -14,7 +14,7 @@ import uvicorn
 from esrbridge.once import log_file
 from sandbox.moodle import http as moodle_http
 from sandbox.moodle.schema import TOKEN
-from sandbox.products import KNOWN, furnished_moodle, furnished_totara
+from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site, create_totara_site
 from sandbox.totara import http as totara_http
 from tests.e2e import feed
 from tests.e2e.trusts import Trust, later, open_trust
@@ -126,19 +126,19 @@ def token(tmp_path: Path) -> Path:
 
 
 async def test_a_starter_and_leaver_in_moodle(tmp_path: Path, token: Path) -> None:
-    site = furnished_moodle(tmp_path / "moodle.sqlite")
+    site = create_moodle_site(tmp_path / "moodle.sqlite")
 
     def account(person_id: int) -> dict[str, Any] | None:
         return next((one for one in site.accounts() if one["idnumber"] == f"{VPD}-{person_id}"), None)
 
     with served(moodle_http.create_app(site)) as url:
-        lms = {"driver": "moodle-rest", "url": url, "token_file": token, "moodle": {"known_user": KNOWN}}
+        lms = {"driver": "moodle-rest", "url": url, "token_file": token, "moodle": {"known_user": KNOWN_USER_IDNUMBER}}
         async with opened(tmp_path / "bridge", lms) as trust:
             await live(trust, account, lambda: None)
 
 
 async def test_a_starter_and_leaver_in_totara_by_graphql(tmp_path: Path) -> None:
-    site = furnished_totara(tmp_path / "totara.sqlite")
+    site = create_totara_site(tmp_path / "totara.sqlite")
     secret = tmp_path / "secret"
     secret.write_text(site.settings.client_secret)
     with served(totara_http.create_app(site)) as url:
@@ -149,7 +149,7 @@ async def test_a_starter_and_leaver_in_totara_by_graphql(tmp_path: Path) -> None
 
 
 async def test_a_starter_and_leaver_in_totara_by_hr_import(tmp_path: Path) -> None:
-    site = furnished_totara(tmp_path / "totara.sqlite")
+    site = create_totara_site(tmp_path / "totara.sqlite")
     ready, reports = tmp_path / "site" / "csv" / "ready", tmp_path / "site" / "reports"
     for folder in (ready, reports):
         folder.mkdir(parents=True)

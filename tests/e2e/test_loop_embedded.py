@@ -17,7 +17,7 @@ import yaml
 from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.lms import IN_PROCESS, embedded_site
 from services.console import store as console
-from services.console.dead_letters.actions import Operator
+from services.console.dead_letters.actions import DeadLetterCommands
 from services.ingest import store as ingest
 from shared.clock import FixedClock
 from shared.config import load_config
@@ -122,7 +122,7 @@ async def test_a_run_does_not_end_while_records_are_missing_that_can_still_be_ha
             story.put(folder, VPD, name, content)
             await bridge.until_idle()
         async with bridge.readers["ingest"].trust(VPD) as connection:
-            [file] = await ingest.overview(connection, VPD)
+            [file] = await ingest.list_all(connection, VPD)
     assert file["status"] == "complete"
 
 
@@ -131,7 +131,7 @@ async def _still_to_tell(bridge: Bridge) -> list[dict[str, Any]]:
     for name, part in bridge.components.items():
         if part.retelling:
             async with bridge.readers[name].trust(VPD) as connection:
-                found += await part.retelling.standing(connection, VPD)
+                found += await part.retelling.list_pending(connection, VPD)
     return found
 
 
@@ -147,9 +147,9 @@ async def _tell(folder: Path, chaos: Chaos | None) -> dict[str, Any]:
 async def _mend(bridge: Bridge) -> None:
     """Do what an operator does with the record that cannot succeed."""
     async with bridge.readers["console"].trust(VPD) as connection:
-        (letter,) = await console.listing(connection, VPD)
+        (letter,) = await console.list_letters(connection, VPD)
     assert (letter.code, letter.line) == ("R103", 5)
-    operator = Operator(bridge.components["console"].work, "test")
+    operator = DeadLetterCommands(bridge.components["console"].work, "test")
     await operator.edit(VPD, letter.id, {"date_from": "2026-02-28"}, "typing error")
     await operator.replay(VPD, letter.id, "mended")
     await bridge.until_idle()

@@ -13,7 +13,7 @@ from esrbridge.once import run_once
 from sandbox.moodle import http as moodle_http
 from sandbox.moodle.schema import TOKEN
 from sandbox.moodle.site import SandboxMoodle
-from sandbox.products import KNOWN, furnished_moodle
+from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site
 from tests.e2e import story
 from tests.e2e.test_lms_products import served
 
@@ -26,7 +26,7 @@ class Site:
     """A Moodle whose clock the test sets, with a framework, a course and a report."""
 
     def __init__(self, folder: Path) -> None:
-        furnished_moodle(folder / "moodle.sqlite")
+        create_moodle_site(folder / "moodle.sqlite")
         self.now = datetime(2026, 3, 3, 18, tzinfo=UTC)
         self.moodle = SandboxMoodle(folder / "moodle.sqlite", clock=self.clock)
         self.framework = self.moodle.competencies.add_framework("CSTF")
@@ -56,7 +56,7 @@ def configure(folder: Path, url: str, site: Site) -> None:
     folder.mkdir()
     (folder / "token").write_text(TOKEN)
     lms = {"driver": "moodle-rest", "url": url, "token_file": "token", "calls_per_minute": 60_000}
-    moodle = {"known_user": KNOWN, "framework": site.framework, "completions": {"report": site.report}}
+    moodle = {"known_user": KNOWN_USER_IDNUMBER, "framework": site.framework, "completions": {"report": site.report}}
     trust = story.trust(VPD, lms | {"moodle": moodle})
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
 
@@ -98,7 +98,7 @@ async def test_a_competence_goes_out_as_a_rating_and_a_course_comes_in_as_a_comp
         learner = site.account(FERN)
         site.moodle.courses.enrol(site.course, learner)
         site.now = LEARNT
-        site.moodle.courses.do(site.course, learner)
+        site.moodle.courses.complete_activity(site.course, learner)
         second = await night(folder, site, datetime(2026, 3, 4, 18, 30, tzinfo=UTC))
         (file,) = [one for one in second["files"] if one["name"].startswith("moodle-")]
         assert (file["status"], file["records"]) == ("complete", 1)

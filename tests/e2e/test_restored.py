@@ -164,7 +164,7 @@ async def test_a_file_that_a_crash_left_in_the_archive_alone_is_ingested_once_un
 ) -> None:
     (tmp_path / STATE).mkdir()
     completions = story.put(tmp_path, VPD, story.COMPLETED, story.completions(VPD))
-    Archive(archive_of(tmp_path)).keep(VPD, completions)
+    Archive(archive_of(tmp_path)).store_file(VPD, completions)
     with log_file(tmp_path):
         async with open_trust(tmp_path, VPD) as trust:
             assert [file["name"] for file in (await trust.night())["files"]] == [completions.name]

@@ -22,13 +22,13 @@ import yaml
 from fastapi import Depends, FastAPI
 from fastapi.routing import APIRoute
 
-from esrbridge.console import pages_within
+from esrbridge.console import create_console_app
 from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.lms import IN_PROCESS, embedded_site
 from services.console.web.access.demo import DemoAccounts
-from services.console.web.access.guard import Machine, api_guard
+from services.console.web.access.guard import ApiClient, api_guard
 from services.console.web.access.rights import ALL_ROLES, PAGES, Caller, Right
-from services.console.web.access.sessions import Sessions
+from services.console.web.access.sessions import SessionStore
 from shared.clock import FixedClock
 from shared.config import load_config
 from shared.cstf import SUBJECTS
@@ -156,7 +156,7 @@ async def opened(bridge: Bridge, clock: FixedClock) -> Building:
     doors = []
     for name, component in bridge.components.items():
         app = FastAPI()
-        check = api_guard("", [Machine("a robot's token", CALLER)])
+        check = api_guard("", [ApiClient("a robot's token", CALLER)])
         app.include_router(component.router, dependencies=[Depends(check)] if name == "console" else [])
         client = httpx2.AsyncClient(
             transport=httpx2.ASGITransport(app), base_url=f"http://{name}", headers=bearer("a robot's token")
@@ -167,9 +167,9 @@ async def opened(bridge: Bridge, clock: FixedClock) -> Building:
                 Door(client, method, route.path, queries, fields_of(route), guarded=name == "console")
                 for method in sorted(route.methods)
             ]
-    pages = pages_within(bridge, clock, DemoAccounts(bridge.config))
+    pages = create_console_app(bridge, clock, DemoAccounts(bridge.config))
     browser = httpx2.AsyncClient(transport=httpx2.ASGITransport(pages), base_url="http://console")
-    sessions = Sessions(bridge.components["console"].work.engine, bridge.config.console.session)
+    sessions = SessionStore(bridge.components["console"].work.engine, bridge.config.console.session)
     browser.cookies.set("esrbridge-session", await sessions.open(CALLER))
     texts = [(await browser.get(path.replace("{vpd}", OURS))).text for (method, path) in PAGES if method == "GET"]
     names = re.findall(r'name="(\w+)"|[?&;](\w+)=', "".join(texts))

@@ -67,16 +67,16 @@ async def test_a_trace_leads_from_a_line_to_the_account_and_from_a_completion_to
     )
     story.prepare_lms(tmp_path / "lms.sqlite", VPD)
     clock = FixedClock(datetime.fromisoformat(story.NOW))
-    TRACER.begin("test", 1.0)
+    TRACER.start("test", 1.0)
     # The second file changes Fern only through lines without her person ID, so no line can be this trace's root.
-    indirect_trace_id = bytes.fromhex(TRACER.of_person(VPD, "feed", 20260303_00000002, "9000001").split("-")[1])
+    indirect_trace_id = bytes.fromhex(TRACER.for_person(VPD, "feed", 20260303_00000002, "9000001").split("-")[1])
     try:
         async with open_bridge(load_config(tmp_path / "bridge.yaml"), tmp_path, clock, site=embedded_site) as bridge:
             for name, content in story.files(VPD):
                 story.put(tmp_path, VPD, name, content)
                 await bridge.until_idle()
     finally:
-        TRACER.end()
+        TRACER.stop()
 
     traces = collector.traces.values()
     told = [{span.name for span in trace} for trace in traces]

@@ -10,10 +10,10 @@ from pathlib import Path
 
 from shared.lms import registry
 from shared.lms.contexts import ReaderContext, WriterContext
-from shared.lms.product import Capability, Driver, Feed, Product, Reads
+from shared.lms.product import Capability, Driver, Feed, Product, FeedContent
 from shared.lms.reader_port import Changes, ReadCompletion
 from shared.lms.settings import Routing, Section, SiteSettings
-from shared.lms.writer_port import Account, Answer, Finding
+from shared.lms.writer_port import Account, OperationResult, Finding
 
 
 class TinySection(Section):
@@ -35,10 +35,10 @@ class AccountWriter:
     async def check(self) -> list[Finding]:
         return []
 
-    async def ensure_account(self, accounts: Sequence[Account]) -> list[Answer]:
+    async def ensure_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         for account in accounts:
             (self._site / f"{account.idnumber}.account").write_text(json.dumps({"username": account.username}))
-        return [Answer("applied")] * len(accounts)
+        return [OperationResult("applied")] * len(accounts)
 
     update_account = ensure_account
 
@@ -80,7 +80,7 @@ class TinyDriver(Driver[TinySettings]):
 
 class TinyFeed(Feed[TinySettings]):
     name = "tiny-completions"
-    reads = Reads.COMPLETIONS
+    reads = FeedContent.COMPLETIONS
     file_prefix = "api-tiny-"
 
     def is_enabled(self, settings: TinySettings, routing: Routing) -> bool:

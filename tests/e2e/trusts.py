@@ -12,17 +12,17 @@ from sqlalchemy import select
 
 from esrbridge.embedded import STATE, Bridge, archive_of, open_bridge
 from esrbridge.lms import IN_PROCESS, embedded_site
-from esrbridge.reports.report import collect
+from esrbridge.reports.report import collect_report
 from services.competency import store as competency
 from services.confirmations import store as confirmations
-from services.ingest.actions import Action, FileDesk
+from services.ingest.actions import FileAction, FileCommands
 from services.ingest.arrival.archive import Archive
 from services.outbound import store as outbound
 from services.people import store as people
 from shared.accounting import Fate
 from shared.clock import FixedClock
 from shared.config import BridgeConfig
-from shared.db.ledger import Ledger
+from shared.db.ledger import OutcomeLedger
 from tests.e2e import feed, story
 
 LMS = "lms-{vpd}.sqlite"
@@ -49,7 +49,7 @@ class Trust:
     async def night(self) -> dict[str, Any]:
         """Let the bridge work; return what it reports of this trust, and check that nothing in it is personal."""
         await self.bridge.until_idle()
-        report = await collect(self.bridge)
+        report = await collect_report(self.bridge)
         told = json.dumps(report, ensure_ascii=False) + (self.folder / STATE / "bridge.log").read_text("utf-8")
         assert [secret for secret in PERSONAL if secret in told] == []
         trust: dict[str, Any] = report["trusts"][self.vpd]
@@ -69,7 +69,7 @@ class Trust:
 
     async def fates(self, name: str) -> dict[int, Fate]:
         async with self.bridge.readers["ingest"].trust(self.vpd) as connection:
-            blocks = await Ledger("ingest").blocks(connection, (self.vpd, name.format(vpd=self.vpd)))
+            blocks = await OutcomeLedger("ingest").list_blocks(connection, (self.vpd, name.format(vpd=self.vpd)))
         return {line.line: line.fate for block in blocks for line in block.lines()}
 
     def sent(self, kind: str) -> list[list[list[str]]]:
@@ -103,10 +103,10 @@ def status(report: dict[str, Any], name: str) -> tuple[str, str]:
     return found["status"], found["code"]
 
 
-async def act(trust: Trust, action: Action, name: str, why: str = "agreed with ESR") -> dict[str, Any]:
+async def act(trust: Trust, action: FileAction, name: str, why: str = "agreed with ESR") -> dict[str, Any]:
     """Do with a file what an operator would."""
     archive = Archive(archive_of(trust.folder))
-    return await FileDesk(trust.bridge.components["ingest"].work, archive.path, "a.nother").act(
+    return await FileCommands(trust.bridge.components["ingest"].work, archive.path, "a.nother").perform(
         action, trust.vpd, name, why
     )
 

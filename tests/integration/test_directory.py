@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 
-from services.outbound.accounts.directory import ASKED_AT_ONCE, Directory
+from services.outbound.accounts.directory import SEARCH_BATCH_SIZE, Directory
 from shared.config.accounts import DirectorySettings
 from shared.errors import ConfigurationError, DirectoryUnavailableError
 from tests.integration.directory_server import (
@@ -51,48 +51,48 @@ def reader(settings: DirectorySettings) -> Directory:
 
 
 async def test_user_names_are_found_by_employee_number(server: DirectoryServer) -> None:
-    found = await reader(server.settings()).names(["29000001", "29000002", "29999999"])
+    found = await reader(server.settings()).find_usernames(["29000001", "29000002", "29999999"])
     assert found == {"29000001": "fplaceholder", "29000002": "rmockford"}
 
 
 async def test_another_attribute_can_be_the_user_name(server: DirectoryServer) -> None:
-    found = await reader(server.settings(attribute="mail")).names(["29000001"])
+    found = await reader(server.settings(attribute="mail")).find_usernames(["29000001"])
     assert found == {"29000001": "fplaceholder@trust.example"}
 
 
 async def test_a_number_that_two_people_have_names_nobody(server: DirectoryServer) -> None:
-    assert await reader(server.settings()).names(["29000003"]) == {}
+    assert await reader(server.settings()).find_usernames(["29000003"]) == {}
 
 
 async def test_signs_with_a_meaning_in_searches_are_only_signs(server: DirectoryServer) -> None:
-    assert await reader(server.settings()).names(["29*(00)4", "*", "2900000*"]) == {"29*(00)4": "odd"}
+    assert await reader(server.settings()).find_usernames(["29*(00)4", "*", "2900000*"]) == {"29*(00)4": "odd"}
 
 
 async def test_more_people_than_fit_one_search_are_found_in_several(server: DirectoryServer) -> None:
     numbers = [f"3{n:07}" for n in range(120)]
-    assert len(numbers) > 2 * ASKED_AT_ONCE
-    assert await reader(server.settings()).names(numbers) == {number: f"user{n}" for n, number in enumerate(numbers)}
+    assert len(numbers) > 2 * SEARCH_BATCH_SIZE
+    assert await reader(server.settings()).find_usernames(numbers) == {number: f"user{n}" for n, number in enumerate(numbers)}
 
 
 async def test_nobody_is_asked_about_nobody(server: DirectoryServer) -> None:
-    assert await reader(server.settings(url="ldaps://127.0.0.1:9")).names(["", ""]) == {}
+    assert await reader(server.settings(url="ldaps://127.0.0.1:9")).find_usernames(["", ""]) == {}
 
 
 async def test_on_this_machine_a_directory_can_be_reached_without_tls(server: DirectoryServer) -> None:
     settings = server.settings(url=f"ldap://127.0.0.1:{server.plain_port}", ca_file=None)
-    assert await reader(settings).names(["29000001"]) == {"29000001": "fplaceholder"}
+    assert await reader(settings).find_usernames(["29000001"]) == {"29000001": "fplaceholder"}
 
 
 async def test_elsewhere_the_plain_port_is_secured_before_anything_is_said(server: DirectoryServer) -> None:
     settings = server.settings(url=f"ldap://{ELSEWHERE}:{server.plain_port}")
-    assert await reader(settings).names(["29000001"]) == {"29000001": "fplaceholder"}
+    assert await reader(settings).find_usernames(["29000001"]) == {"29000001": "fplaceholder"}
     with pytest.raises(DirectoryUnavailableError):
-        await reader(settings.model_copy(update={"ca_file": None})).names(["29000001"])
+        await reader(settings.model_copy(update={"ca_file": None})).find_usernames(["29000001"])
 
 
 async def test_a_certificate_has_to_be_that_of_the_address(server: DirectoryServer) -> None:
     with pytest.raises(DirectoryUnavailableError):
-        await reader(server.settings(url=f"ldaps://127.0.0.1:{server.secured_port}")).names(["29000001"])
+        await reader(server.settings(url=f"ldaps://127.0.0.1:{server.secured_port}")).find_usernames(["29000001"])
 
 
 @pytest.mark.parametrize("scheme", ["ldap", "ldaps"])
@@ -100,7 +100,7 @@ async def test_a_directory_that_takes_calls_and_says_nothing_is_given_up(scheme:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         settings = server.settings(url=f"{scheme}://127.0.0.1:{silent.getsockname()[1]}", timeout_seconds=1)
         with pytest.raises(DirectoryUnavailableError):
-            await reader(settings).names(["29000001"])
+            await reader(settings).find_usernames(["29000001"])
 
 
 @pytest.mark.parametrize(
@@ -126,7 +126,7 @@ async def test_whatever_is_wrong_the_look_up_waits_and_nothing_of_it_is_repeated
     server: DirectoryServer, tmp_path: Path, wrong: Callable[[Path], dict[str, object]]
 ) -> None:
     with pytest.raises(DirectoryUnavailableError) as refused:
-        await reader(server.settings(**wrong(tmp_path))).names(["29000001"])
+        await reader(server.settings(**wrong(tmp_path))).find_usernames(["29000001"])
     assert "29000001" not in str(refused.value)
     assert PASSWORD not in str(refused.value)
     assert refused.value.retryable
@@ -180,9 +180,9 @@ def forest(tmp_path_factory: pytest.TempPathFactory, referral_target: socket.soc
 
 async def test_a_referral_is_not_followed(forest: DirectoryServer, referral_target: socket.socket) -> None:
     with pytest.raises(DirectoryUnavailableError, match="refers to another server"):
-        await reader(forest.settings(base=f"ou=moved,{BASE}", timeout_seconds=1)).names(["3"])
+        await reader(forest.settings(base=f"ou=moved,{BASE}", timeout_seconds=1)).find_usernames(["3"])
     # A reference beside the entries is no failure: Active Directory adds some to every search from a domain's root.
-    assert await reader(forest.settings()).names(["3"]) == {"3": "other"}
+    assert await reader(forest.settings()).find_usernames(["3"]) == {"3": "other"}
     with pytest.raises(BlockingIOError):
         referral_target.accept()
 
@@ -192,7 +192,7 @@ async def test_a_referral_is_not_followed(forest: DirectoryServer, referral_targ
 )
 async def test_a_partial_result_means_unavailable(forest: DirectoryServer, change: dict, cause: str) -> None:
     with pytest.raises(DirectoryUnavailableError, match=cause):
-        await reader(forest.settings(**change)).names(["1", "3"])
+        await reader(forest.settings(**change)).find_usernames(["1", "3"])
 
 
 @pytest.mark.parametrize(
@@ -204,7 +204,7 @@ async def test_a_partial_result_means_unavailable(forest: DirectoryServer, chang
     ],
 )
 async def test_disabled_accounts_are_left_out_unless_a_filter_is_set(forest, change: dict, expected: dict) -> None:
-    assert await reader(forest.settings(**change)).names(["1", "2", "3"]) == expected
+    assert await reader(forest.settings(**change)).find_usernames(["1", "2", "3"]) == expected
 
 
 @pytest.mark.parametrize("text", ["uid=a", "(uid=a", "(uid=a)(uid=b)", "(uid=a))(|(uid=b)"])
@@ -218,6 +218,6 @@ async def test_the_installations_authorities_are_trusted_and_an_unknown_one_is_n
         directory = reader(server.settings(url=url, ca_file=None))
         monkeypatch.delenv("ESRBRIDGE_CA_FILE", raising=False)
         with pytest.raises(DirectoryUnavailableError, match="certificate not trusted"):
-            await directory.names(["29000001"])
+            await directory.find_usernames(["29000001"])
         monkeypatch.setenv("ESRBRIDGE_CA_FILE", str(server.certificate))
-        assert await directory.names(["29000001"]) == {"29000001": "fplaceholder"}
+        assert await directory.find_usernames(["29000001"]) == {"29000001": "fplaceholder"}

@@ -11,15 +11,15 @@ import pytest
 from cryptography import x509
 
 from esrbridge.targets.target import Target
-from services.console.web.access.oidc import Provider
+from services.console.web.access.oidc import IdentityProvider
 from shared.config.console import ConsoleSettings, SignIn
 from shared.config.lms import LmsSettings
 from shared.contracts.common import LIST_ALL_ISSUES
 from shared.contracts.people import LIST_DUE_PEOPLE
 from shared.errors import BridgeError, LmsUnavailableError
 from shared.lms.products.sandbox.writer import SandboxDriver
-from shared.lms.products.totara.client import TotaraCall
-from shared.lms.web_services.client import MoodleCall
+from shared.lms.products.totara.client import TotaraClient
+from shared.lms.web_services.client import MoodleClient
 from shared.network.service_client import ServiceClient
 from shared.tracing.spans import Spans
 from tests.integration.transport.servers import LOOPBACK, Authority, make_authority
@@ -46,9 +46,9 @@ async def lms(certificate: Path) -> AsyncIterator[tuple[str, list[bytes]]]:
 
 
 async def ask(url: str) -> object:
-    call = MoodleCall(url, lambda: TOKEN, timeout=TIMEOUT_SECONDS, variables=50)
+    call = MoodleClient(url, lambda: TOKEN, timeout=TIMEOUT_SECONDS, variables=50)
     try:
-        return await call.ask("core_webservice_get_site_info")
+        return await call.query("core_webservice_get_site_info")
     finally:
         await call.close()
 
@@ -91,9 +91,9 @@ async def test_the_console_verifies_the_certificate_of_a_service_on_https(author
 async def test_every_http_client_says_that_a_certificate_is_not_trusted(authority, tmp_path, monkeypatch) -> None:
     monkeypatch.setenv("ESRBRIDGE_API_TOKEN", TOKEN)
     async with lms(make_authority(tmp_path / "stranger").certify(tmp_path / "lms.pem", LOOPBACK)) as (url, _):
-        totara = TotaraCall(LmsSettings(url=url), lambda: TOKEN)
+        totara = TotaraClient(LmsSettings(url=url), lambda: TOKEN)
         for call in (
-            lambda: totara.ask({"query": "{}"}),
+            lambda: totara.request({"query": "{}"}),
             lambda: SandboxDriver(url, TOKEN)._send("GET", "/"),
             lambda: ServiceClient.over_http(url, TOKEN).call(LIST_ALL_ISSUES.on("people")),
             lambda: Target(url, "999").read(LIST_DUE_PEOPLE),
@@ -118,12 +118,12 @@ async def test_the_identity_provider_is_checked_against_the_same_authorities(tmp
     own = make_authority(tmp_path / "own")
     async with lms(own.certify(tmp_path / "provider.pem", LOOPBACK)) as (url, received):
         console = ConsoleSettings(address="https://bridge.example", sign_in=SignIn(issuer=url, client_id="bridge"))
-        provider = Provider(console, str, [])
+        provider = IdentityProvider(console, str, [])
         with pytest.raises(BridgeError, match="certificate not trusted"):
-            await provider._ask("GET", f"{url}/json")
+            await provider._request_json("GET", f"{url}/json")
         monkeypatch.setenv("ESRBRIDGE_CA_FILE", str(own.file))
         with pytest.raises(BridgeError, match="answered 200"):
-            await provider._ask("GET", f"{url}/json")
+            await provider._request_json("GET", f"{url}/json")
     assert len(received) == 1
 
 
@@ -134,6 +134,6 @@ async def test_traces_reach_a_collector_with_a_certificate_of_our_own_authority(
     async with lms(own.certify(tmp_path / "collector.pem", LOOPBACK)) as (url, received):
         monkeypatch.setenv("OTEL_EXPORTER_OTLP_ENDPOINT", url)
         spans = Spans("people")
-        spans.tell("json", f"00-{'1' * 32}-{'1' * 16}-01", 0, {}, first=True)
+        spans.record("json", f"00-{'1' * 32}-{'1' * 16}-01", 0, {}, first=True)
         await asyncio.to_thread(spans.close)
     assert received[0].startswith(b"POST /v1/traces")

@@ -20,8 +20,8 @@ from testcontainers.core.config import ConnectionMode
 
 from esrbridge.local import LocalRabbitMQ, postgres, rabbitmq
 from esrbridge.local.apt import install_rabbitmq
-from esrbridge.local.docker import ContainerError, choose_interface, container, engine_answers
-from esrbridge.local.processes import command_line, end_process, free_ports, read_pid, wait_until
+from esrbridge.local.docker import ContainerError, choose_interface, container, is_docker_available
+from esrbridge.local.processes import command_line, terminate_process, free_ports, read_pid, wait_until
 from esrbridge.local.rabbitmq import find_server
 from esrbridge.local.rabbitmq_node import running_node
 from shared.errors import BackendUnavailableError
@@ -364,7 +364,7 @@ def test_a_docker_engine_counts_as_running_when_it_answers_a_ping(
         monkeypatch.setenv("DOCKER_HOST", f"unix://{folder}/engine.sock")
         answering = threading.Thread(target=answer_once, args=(engine, status))
         answering.start()
-        assert engine_answers() is running
+        assert is_docker_available() is running
         answering.join()
 
 
@@ -377,7 +377,7 @@ def answer_once(engine: socket.socket, status: str) -> None:
 
 @pytest.mark.usefixtures("without_docker")
 def test_a_docker_client_without_an_engine_counts_as_no_docker() -> None:
-    assert not engine_answers()
+    assert not is_docker_available()
 
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")  # docker's client forgets its socket
@@ -430,7 +430,7 @@ def test_a_process_that_ignores_the_first_signal_is_killed() -> None:
         try:
             assert stubborn.stdout is not None
             assert stubborn.stdout.readline() == "ready\n"
-            end_process(stubborn.pid, "echo ready", (signal.SIGTERM,), seconds=0.3)
+            terminate_process(stubborn.pid, "echo ready", (signal.SIGTERM,), seconds=0.3)
             assert stubborn.wait(TIMEOUT_SECONDS) == -signal.SIGKILL
         finally:
             stubborn.kill()
@@ -453,4 +453,4 @@ def test_a_port_is_not_given_out_twice_while_its_server_starts(monkeypatch: pyte
 
 def test_waiting_ends_at_the_deadline() -> None:
     assert wait_until(lambda: True, 0)
-    assert not wait_until(lambda: False, 0.01, pause=0.001)
+    assert not wait_until(lambda: False, 0.01, interval=0.001)

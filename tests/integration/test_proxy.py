@@ -9,7 +9,7 @@ import pytest
 from cryptography import x509
 
 from esrbridge.targets.target import Target
-from services.outbound.lms.site import make_site
+from services.outbound.lms.site import create_drivers
 from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.contracts.common import LIST_ALL_ISSUES
@@ -72,7 +72,7 @@ async def test_throttled_lms_calls_follow_the_proxy_variables(tmp_path, monkeypa
         url = local_url.replace("127.0.0.1", "lms.example")
         settings = {"driver": "moodle-rest", "url": url, "token_file": tmp_path / "token"}
         trust = TrustConfig.model_validate({"vpd": "999", "lms": settings})
-        site = await make_site(trust, tmp_path, FixedClock(datetime(2026, 3, 3, tzinfo=UTC)), None)
+        site = await create_drivers(trust, tmp_path, FixedClock(datetime(2026, 3, 3, tzinfo=UTC)), None)
         with suppress(BridgeError):  # the site is no Moodle; only the way there matters
             await site.accounts.check()
         await site.close()

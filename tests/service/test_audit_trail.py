@@ -9,14 +9,14 @@ from string import Formatter
 import httpx2
 import pytest
 
-from esrbridge.console import pages_within
+from esrbridge.console import create_console_app
 from esrbridge.embedded import open_bridge
 from esrbridge.local_client import create_local_client
 from services.console import store
-from services.console.identity import staff_hash
+from services.console.identity import hash_staff_number
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.rights import Caller
-from services.console.web.access.sessions import Sessions
+from services.console.web.access.sessions import SessionStore
 from shared.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.contracts import accounts, common, console, ingest, people
@@ -54,9 +54,9 @@ def test_a_declaration_names_only_parameters_of_its_operation(name):
 @asynccontextmanager
 async def open_browser(bridge):
     roles = {"991": frozenset({"auditor", "operator", "learning manager"})}
-    sessions = Sessions(bridge.components["console"].work.engine, CONFIG.console.session)
+    sessions = SessionStore(bridge.components["console"].work.engine, CONFIG.console.session)
     cookies = {"esrbridge-session": await sessions.open(Caller("subject-1", "Bea Example", roles))}
-    transport = httpx2.ASGITransport(pages_within(bridge, bridge.clock, DemoAccounts(CONFIG)))
+    transport = httpx2.ASGITransport(create_console_app(bridge, bridge.clock, DemoAccounts(CONFIG)))
     async with httpx2.AsyncClient(transport=transport, base_url="http://localhost", cookies=cookies) as browser:
         yield browser
 
@@ -83,7 +83,7 @@ async def test_calls_to_services_appear_once_even_if_the_process_ends_first(tmp_
     async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge, open_browser(bridge) as browser:
         await bridge.until_idle()
         async with bridge.readers["console"].trust("991") as connection:
-            person = staff_hash(await store.known_staff_key(connection, "991"), "991", "1000001")
+            person = hash_staff_number(await store.get_staff_key(connection, "991"), "991", "1000001")
         assert await download_trail(browser, "who", "deed", "about", "why", "credential", "outcome") == [
             ("anna", "files: request", "full file", "ticket 7", "folder", "done"),
             ("zoë", "revealed duplicates", "open", "", "folder", "done"),

@@ -18,7 +18,7 @@ from services.people.handlers import PeopleHandlers
 from shared.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.consumer import Consumer
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
@@ -62,9 +62,9 @@ async def people_at_work(database: str, passwords: Mapping[str, str], *, way: st
     await broker.start()
     admin = make_engine(database, name="admin", pool=2)
     engine = make_engine(way or as_role(database, "people", passwords["people"]), name="test")
-    work = Work("people", engine, broker, FixedClock(NOON))
+    work = UnitOfWorkFactory("people", engine, broker, FixedClock(NOON))
     handlers = PeopleHandlers(work, BridgeConfig.model_validate({"trusts": [{"vpd": VPD}]}))
-    consumer = Consumer(broker, QUEUE, handlers.on_records, work.give_up)
+    consumer = Consumer(broker, QUEUE, handlers.on_records, work.dead_letter)
     running = asyncio.create_task(consumer.run())
     try:
         yield People(consumer, broker, admin)

@@ -53,7 +53,7 @@ async def wait_for_metric(service: Running, name: str, labels: dict[str, str], v
 
 @pytest.fixture(autouse=True)
 def often(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(measuring, "EVERY", 0.05)
+    monkeypatch.setattr(measuring, "COLLECT_INTERVAL_SECONDS", 0.05)
 
 
 async def test_services_export_every_metric_that_alerts_and_dashboards_look_at(serve: Serve) -> None:

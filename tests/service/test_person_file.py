@@ -13,23 +13,23 @@ from services.competency import person_file as competency
 from services.competency.schema import METADATA as COMPETENCY
 from services.confirmations import person_file as confirmations
 from services.confirmations.schema import METADATA as CONFIRMATIONS
-from services.console.person_file import flat, numbers_of
+from services.console.person_file import flatten, list_staff_numbers
 from services.ingest import person_file as ingest
 from services.ingest.schema import METADATA as INGEST
 from services.outbound import person_file as outbound
 from services.outbound.schema import METADATA as OUTBOUND
 from services.people import person_file as people
 from services.people.schema import METADATA as PEOPLE
-from shared.db.engine import Reader, make_engine
-from shared.person_file import Held, with_file
+from shared.db.engine import TrustReader, make_engine
+from shared.person_file import PersonalDataTable, add_export_route
 from tests.integration.db.test_migrations import row
 
 SERVICES: Final = {
-    "people": (PEOPLE, people.HELD),
-    "competency": (COMPETENCY, competency.HELD),
-    "outbound": (OUTBOUND, outbound.HELD),
-    "confirmations": (CONFIRMATIONS, confirmations.HELD),
-    "ingest": (INGEST, ingest.HELD),
+    "people": (PEOPLE, people.PERSONAL_DATA),
+    "competency": (COMPETENCY, competency.PERSONAL_DATA),
+    "outbound": (OUTBOUND, outbound.PERSONAL_DATA),
+    "confirmations": (CONFIRMATIONS, confirmations.PERSONAL_DATA),
+    "ingest": (INGEST, ingest.PERSONAL_DATA),
 }
 
 OF_NOBODY: Final = {
@@ -74,7 +74,7 @@ def about(table: Table, person: str) -> dict[str, Any]:
     return said | ({"subject": subject} if "subject" in table.c else {})
 
 
-async def put(database: str, held: Sequence[Held], *persons: str) -> None:
+async def put(database: str, held: Sequence[PersonalDataTable], *persons: str) -> None:
     engine = make_engine(database, name="test", pool=2)
     async with engine.begin() as connection:
         for one in held:
@@ -87,7 +87,7 @@ async def asked(database: str, password: str, service: str, vpd: str, person: st
     """Ask a service for a person's file by its route."""
     engine = make_engine(as_role(database, service, password), name="test", pool=2)
     app = FastAPI()
-    app.include_router(with_file(APIRouter(), service, Reader(engine, service), SERVICES[service][1]))
+    app.include_router(add_export_route(APIRouter(), service, TrustReader(engine, service), SERVICES[service][1]))
     try:
         async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://x") as client:
             answer = await client.get(f"/v1/trusts/{vpd}/people/{person}/file")
@@ -108,16 +108,16 @@ async def test_a_file_holds_every_row_about_the_person_and_none_about_another(
     assert [(one["name"], len(one["rows"])) for one in said["sections"]] == [(one.table.name, 1) for one in held]
     assert "eight" not in str(said)
     for one, section in zip(held, said["sections"], strict=True):
-        texts = {column.name for column in one.table.c if isinstance(column.type, Text)} - {"vpd", *one.without}
+        texts = {column.name for column in one.table.c if isinstance(column.type, Text)} - {"vpd", *one.excluded_columns}
         assert texts <= section["rows"][0].keys()
-        assert not {"vpd", *one.without} & section["rows"][0].keys()
+        assert not {"vpd", *one.excluded_columns} & section["rows"][0].keys()
     assert (await asked(database, passwords[service], service, "991", "nobody"))["sections"] == []
     assert (await asked(database, passwords[service], service, "991", "no%2Fbody"))["sections"] == []
     assert (await asked(database, passwords[service], service, "992", "seven"))["sections"] == []
 
 
 async def test_accounts_that_may_be_other_peoples_are_not_told_of(database: str, passwords: Mapping[str, str]) -> None:
-    await put(database, outbound.HELD, "seven")
+    await put(database, outbound.PERSONAL_DATA, "seven")
     said = await asked(database, passwords["outbound"], "outbound", "991", "seven")
     rows = {one["name"]: one["rows"][0] for one in said["sections"]}
     assert rows["matches"]["reason"] == "x"
@@ -126,7 +126,7 @@ async def test_accounts_that_may_be_other_peoples_are_not_told_of(database: str,
 
 
 async def test_both_records_of_a_pair_tell_of_it(database: str, passwords: Mapping[str, str]) -> None:
-    pairs = [one for one in people.HELD if one.table.name in ("duplicates", "actions")]
+    pairs = [one for one in people.PERSONAL_DATA if one.table.name in ("duplicates", "actions")]
     engine = make_engine(database, name="test", pool=2)
     async with engine.begin() as connection:
         for one in pairs:
@@ -144,9 +144,9 @@ def test_the_staff_numbers_of_a_person_are_those_that_facts_name() -> None:
         "rows": [{"data": {"employee_number": "E1", "last_name": "Q"}}, {"data": {"assignment_number": " "}}],
     }
     other = {"name": "people", "rows": [{"data": {"employee_number": "E2"}}]}
-    assert numbers_of([facts, other]) == {"E1"}
+    assert list_staff_numbers([facts, other]) == {"E1"}
 
 
 def test_a_row_is_told_value_by_value_without_what_is_empty() -> None:
     said = {"a": "x", "b": {"c": [1, {"d": "y"}], "e": {}}, "f": None, "g": "", "h": False}
-    assert list(flat(said)) == [("a", "x"), ("b.c.1", "1"), ("b.c.2.d", "y"), ("h", "false")]
+    assert list(flatten(said)) == [("a", "x"), ("b.c.1", "1"), ("b.c.2.d", "y"), ("h", "false")]

@@ -20,7 +20,7 @@ from services.outbound import schema as outbound
 from services.people import store as people
 from shared.accounting import Fate
 from shared.db.engine import make_engine
-from shared.db.ledger import Ledger
+from shared.db.ledger import OutcomeLedger
 from shared.messaging.message import Message
 from tests.service.conftest import Serve
 from tests.service.harness import Running
@@ -94,7 +94,7 @@ async def test_ingest_lists_a_trusts_files_with_their_accounts(serve: Serve, row
 
 async def test_ingest_tells_the_fate_of_one_line_to_its_own_trust(serve: Serve, rows: Open) -> None:
     async with rows("ingest") as connection:
-        await Ledger("ingest").decide(
+        await OutcomeLedger("ingest").decide(
             connection, [(("991", FILE), 2, Fate.APPLIED), (("991", FILE), 600, Fate.PARKED_PERSON_UNKNOWN)]
         )
     async with serve("ingest") as running:
@@ -348,7 +348,7 @@ def letter(vpd: str, number: str, **more: Any) -> Message:
 
 async def keep(rows: Open, *letters: Message) -> None:
     async with rows("console") as connection:
-        await keeping.keep(connection, letters, NOON)
+        await keeping.store_letters(connection, letters, NOON)
 
 
 WHY = {"who": "an operator", "why": "a test"}

@@ -11,7 +11,7 @@ from sqlalchemy import text
 from esrbridge.local.processes import free_ports
 from services.console.peers import SERVICES as PEERS
 from shared.db.engine import make_engine
-from shared.db.forgetting import forget
+from shared.db.forgetting import purge_trust
 from shared.service import measuring
 from shared.settings import syncing
 from tests.service.harness import Running, running
@@ -107,7 +107,7 @@ async def test_a_change_is_not_reverted_by_a_replica_whose_files_lag(replica, ad
 async def test_a_removed_trust_needs_attention_until_it_returns_or_is_acknowledged_or_purged(
     replica, admin, tmp_path, monkeypatch
 ) -> None:
-    monkeypatch.setattr(measuring, "EVERY", 0.1)
+    monkeypatch.setattr(measuring, "COLLECT_INTERVAL_SECONDS", 0.1)
     async with replica("console", "only", north=NORTH, south=SOUTH) as console:
 
         async def put_back() -> None:
@@ -131,7 +131,7 @@ async def test_a_removed_trust_needs_attention_until_it_returns_or_is_acknowledg
         await put_back()
         south.unlink()
         await wait_for_issues(console, ("992", "trust-removed"))
-        await forget(admin, "992")
+        await purge_trust(admin, "992")
         await wait_for_issues(console)
 
 

@@ -10,17 +10,17 @@ import pytest
 from sqlalchemy import insert
 
 from esrbridge.embedded import as_role
-from esrbridge.reports.needs import needs
+from esrbridge.reports.needs import read_issues
 from services.competency.meaning.decision import Verdict
-from services.competency.uploads.round import NOT_SHOWN
+from services.competency.uploads.round import NOT_SHOWN_WARNING
 from services.console.needs.acknowledgements import acknowledge
-from services.outbound.towards_esr.desk import open_cases
-from services.outbound.towards_esr.terms import State
+from services.outbound.towards_esr.desk import list_open_cases
+from services.outbound.towards_esr.terms import CompletionState
 from shared.accounting import GROUPS
-from shared.attention.matters import What
-from shared.choices import FileStatus, LetterState
+from shared.attention.matters import IssueKind
+from shared.choices import FileStatus, DeadLetterState
 from shared.config import TrustConfig
-from shared.db.engine import Reader, make_engine
+from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
 from shared.esr.faults import RecordCode
 from tests.integration.db.test_migrations import TABLES, row
@@ -44,9 +44,9 @@ ROWS = {
 # The states of the code, without those in which the thing has arrived or is passed on.
 STATES = {
     "file": set(get_args(FileStatus)) - {"complete"},
-    "record": {*GROUPS, *get_args(LetterState)} - {"applied", "unchanged", "resolved"},
+    "record": {*GROUPS, *get_args(DeadLetterState)} - {"applied", "unchanged", "resolved"},
     "training": set(get_args(Verdict)) - {"certification", "to_esr"},
-    "completion": set(get_args(State)) - {"confirmed"},
+    "completion": set(get_args(CompletionState)) - {"confirmed"},
 }
 
 
@@ -125,7 +125,7 @@ EXAMPLES = {
         [("outbound.deliveries", {"state": "refused", "code": "account-suspended"})]
     ],
     "training: uploaded and not shown": [
-        [("competency.uploads", {"times": 3}), decision("certification", decision={"warnings": ["RW01", NOT_SHOWN]})]
+        [("competency.uploads", {"times": 3}), decision("certification", decision={"warnings": ["RW01", NOT_SHOWN_WARNING]})]
     ],
     "completion: `waiting`, `written`, `sent`": [[completion(state)] for state in ("waiting", "written", "sent")],
     "completion: `withheld`, `held_by_esr`, `withdrawn`, `settled`": [[completion("settled", "O202")]],
@@ -164,7 +164,7 @@ def test_every_row_is_retried_or_a_policy_with_a_link_or_an_issue_with_an_exampl
     issues = {name for name, (result, _) in ROWS.items() if result not in ("retried", "policy")}
     assert issues - EXAMPLES.keys() == TESTED_WITH_SERVICES.keys()
     assert EXAMPLES.keys() <= ROWS.keys()
-    assert {ROWS[name][0] for name in issues} == set(What)
+    assert {ROWS[name][0] for name in issues} == set(IssueKind)
     for name in ROWS.keys() - issues:
         [(page, heading)] = re.findall(r"\]\((\S+\.md)#(\S+)\)", ROWS[name][1])
         assert heading in places(f"docs/{page}"), name
@@ -189,7 +189,7 @@ class Store:
                 await connection.execute(insert(table).values(filler | columns))
 
     async def list_issues(self, trust=MAPPED, now=NOW):
-        matters, _ = await needs(self.readers, trust, now)
+        matters, _ = await read_issues(self.readers, trust, now)
         return matters
 
     async def list_kinds(self, *rows, **options):
@@ -201,7 +201,7 @@ class Store:
 async def store(module_database, passwords) -> AsyncIterator[Store]:
     admin = make_engine(module_database, name="test")
     engines = {name: make_engine(as_role(module_database, name, passwords[name]), name="test") for name in SERVICES}
-    yield Store(admin, {name: Reader(engine, name) for name, engine in engines.items()})
+    yield Store(admin, {name: TrustReader(engine, name) for name, engine in engines.items()})
     for engine in (admin, *engines.values()):
         await engine.dispose()
 
@@ -211,9 +211,9 @@ async def test_a_state_needs_attention_as_the_page_says_until_it_is_acknowledged
     result, _ = ROWS[name]
     for rows in EXAMPLES[name]:
         assert await store.list_kinds(*rows) == ([] if result in ("retried", "policy") else [result]), rows
-        if result == What.COMPLETIONS:
+        if result == IssueKind.COMPLETIONS:
             async with store.readers["outbound"].trust(VPD) as connection:
-                assert len(await open_cases(connection, VPD)) == 1
+                assert len(await list_open_cases(connection, VPD)) == 1
         for matter in await store.list_issues():
             async with store.admin.begin() as connection:
                 await acknowledge(connection, [matter], matter.what, None, "a.nother", "accepted", NOW)
@@ -222,7 +222,7 @@ async def test_a_state_needs_attention_as_the_page_says_until_it_is_acknowledged
 
 async def test_a_trust_without_mappings_needs_attention_once_training_arrives(store: Store) -> None:
     assert await store.list_kinds(trust=TrustConfig(vpd=VPD)) == []
-    assert await store.list_kinds(decision("evidence"), trust=TrustConfig(vpd=VPD)) == [What.NOTHING_MAPPED]
+    assert await store.list_kinds(decision("evidence"), trust=TrustConfig(vpd=VPD)) == [IssueKind.NOTHING_MAPPED]
 
 
 @pytest.mark.parametrize("status", ["quarantined", "refused", "discarded"])

@@ -13,7 +13,7 @@ from aio_pika.exceptions import AMQPError, ChannelNotFoundEntity
 from yarl import URL
 
 from esrbridge.local import rabbitmq
-from esrbridge.local.docker import engine_answers
+from esrbridge.local.docker import is_docker_available
 from esrbridge.local.rabbitmq import find_server
 from shared.messaging.topology import QUEUES
 from tests.support.prerequisites import report_missing
@@ -33,7 +33,7 @@ def require_installed_rabbitmq():
 
 def start_broker(folder):
     """Return a context manager for a new node that the test may kill: an installed server, else a container."""
-    if find_server() is None and not engine_answers():
+    if find_server() is None and not is_docker_available():
         report_missing("RabbitMQ", "Install micromamba or RabbitMQ, or start Docker. docs/tests.md lists all options.")
     return rabbitmq(folder, prefer_installed=True)
 

@@ -7,12 +7,12 @@ import sys
 from typer.testing import CliRunner
 
 from esrbridge.cli import app
-from services.console.dead_letters.checking import forget_profiles
+from services.console.dead_letters.checking import clear_profile_cache
 
 
 def run_cli(*arguments, code=0, env=None):
     """Run a command in this process and check its exit code, unless ``code`` is None. Returns typer's ``Result``."""
-    forget_profiles()  # a new process would read them again
+    clear_profile_cache()  # a new process would read them again
     result = CliRunner().invoke(app, list(map(str, arguments)), env=_build_overrides(env), catch_exceptions=False)
     assert code in (None, result.exit_code), result.output
     assert "Traceback" not in result.stderr

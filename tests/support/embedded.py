@@ -17,7 +17,7 @@ from shared.db.migrate import migrate_at
 from tests.support.databases import tune_for_tests
 from tests.support.waiting import run_in_thread
 
-_create_cluster = Cluster._make
+_create_cluster = Cluster._init_data_folder
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -38,13 +38,13 @@ def _embedded_template(tmp_path_factory, passwords):
             _create_cluster(cluster, programs)
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Cluster, "_make", create_from_template)
+        patch.setattr(Cluster, "_init_data_folder", create_from_template)
         yield
 
 
 @pytest.fixture
 def without_template(monkeypatch):
-    monkeypatch.setattr(Cluster, "_make", _create_cluster)
+    monkeypatch.setattr(Cluster, "_init_data_folder", _create_cluster)
 
 
 def keep_database_running(folder):

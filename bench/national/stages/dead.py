@@ -16,10 +16,10 @@ from bench.national import files
 from bench.national.servers.watching import until, watching
 from bench.national.servers.world import AWAY, TOKEN, Servers, World, world
 from bench.national.stages.whole import PATIENCE, VPD
-from services.ingest.esr.files import EsrFiles
-from services.ingest.source import Place
-from services.ingest.splitting.steps import StepReader
-from services.ingest.splitting.turns import Turn
+from services.ingest.esr.files import EsrFileSource
+from services.ingest.source import FileOffset
+from services.ingest.splitting.steps import ChunkReader
+from services.ingest.splitting.turns import SplitLease
 from shared.contracts.dead_letter_runs import PLAN_RUN, START_RUN
 from shared.contracts.dead_letters import LetterFilter
 from shared.esr.profile import load_profile
@@ -87,8 +87,8 @@ def messages_of(path: Path, vpd: str) -> list[Message]:
     """Return the messages that the splitter makes of a file."""
     profile = load_profile("esr-cstf")
     number = profile.parse_file_name(path.name).number
-    turn = Turn(vpd, path.name, "", "esr", "feed", number, 0, Place(), 0, datetime.now(UTC))
-    reader = StepReader(turn, EsrFiles(profile), path, int(time.time()))
+    turn = SplitLease(vpd, path.name, "", "esr", "feed", number, 0, FileOffset(), 0, datetime.now(UTC))
+    reader = ChunkReader(turn, EsrFileSource(profile), path, int(time.time()))
     found: list[Message] = []
     while (step := reader.read(SOME)).records:
         found += step.messages

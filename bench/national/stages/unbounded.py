@@ -12,5 +12,5 @@ from shared.service.runtime import serve
 FOREVER: Final = 100_000_000
 
 if __name__ == "__main__":
-    splitter.IN_FLIGHT = splitter.AMONG_OTHERS = FOREVER  # type: ignore[misc]
+    splitter.MAX_IN_FLIGHT = splitter.MAX_IN_FLIGHT_SHARED = FOREVER  # type: ignore[misc]
     serve(main.NAME, main.build)

@@ -6,12 +6,12 @@ from typing import Annotated
 import typer
 
 from esrbridge.commands.completions.ledger import app
-from esrbridge.commands.options import Now, Trust, Until, Why, answer, create_target, failing
+from esrbridge.commands.options import Now, Trust, Until, Why, run_and_print, create_target, exit_on_error
 from shared.errors import ConfigurationError
 
 __all__ = ["app"]
 
-Where = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of outbound.")]
+TargetArgument = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of outbound.")]
 Reference = Annotated[str, typer.Option("--reference", help="One of its references, as ESR echoes it.")]
 Person = Annotated[str, typer.Option("--person", help="ESR's person ID, with --key.")]
 Key = Annotated[str, typer.Option("--key", help="The completion's key, with --person.")]
@@ -20,7 +20,7 @@ Undo = Annotated[bool, typer.Option("--undo", help="Take it back.")]
 
 @app.command()
 def resend(
-    target: Where,
+    target: TargetArgument,
     why: Why,
     reference: Reference = "",
     file: Annotated[str, typer.Option("--file", help="All that is in this file.")] = "",
@@ -34,7 +34,7 @@ def resend(
 
 @app.command()
 def withdraw(
-    target: Where,
+    target: TargetArgument,
     why: Why,
     reference: Reference = "",
     person: Person = "",
@@ -50,7 +50,7 @@ def withdraw(
 
 @app.command()
 def settle(
-    target: Where,
+    target: TargetArgument,
     why: Why,
     reference: Reference = "",
     person: Person = "",
@@ -66,7 +66,7 @@ def settle(
 
 @app.command()
 def cases(
-    target: Where,
+    target: TargetArgument,
     person: Annotated[str, typer.Option("--person", help="Go on after this person ID and --key.")] = "",
     key: Annotated[str, typer.Option("--key", help="Go on after this key of --person.")] = "",
     limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Rows at most.")] = 100,
@@ -75,12 +75,12 @@ def cases(
     """List the completions that wait for an operator."""
     from shared.contracts import outbound as contract
 
-    answer(create_target(target, trust).read(contract.LIST_CASES, person_id=person, key=key, limit=limit))
+    run_and_print(create_target(target, trust).read(contract.LIST_CASES, person_id=person, key=key, limit=limit))
 
 
 @app.command()
 def write(
-    target: Where,
+    target: TargetArgument,
     why: Why,
     day: Annotated[
         datetime | None, typer.Option("--day", formats=["%Y-%m-%d"], help="Run the cut-off of this day again.")
@@ -91,13 +91,13 @@ def write(
     """Write a completion file now, or rerun a day's cut-off, and deliver any undelivered files."""
     from shared.contracts import outbound as contract
 
-    bridge = create_target(target, trust, now)
-    answer(bridge.act(contract.WRITE_COMPLETION_FILE, who=bridge.who, why=why, day=day.date() if day else None))
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(contract.WRITE_COMPLETION_FILE, who=destination.who, why=why, day=day.date() if day else None))
 
 
 @app.command()
 def advance(
-    target: Where,
+    target: TargetArgument,
     name: Annotated[
         str, typer.Argument(metavar="FILE", help="The last completion file (CMP), or confirmation (CTC), that ESR had.")
     ],
@@ -109,8 +109,8 @@ def advance(
     """Continue the numbering from a file that was sent before the database was restored. Numbers never go back."""
     from shared.contracts import outbound as contract
 
-    bridge = create_target(target, trust, now)
-    answer(bridge.act(contract.SET_LAST_FILE, who=bridge.who, why=why, last_file=name, until=until))
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(contract.SET_LAST_FILE, who=destination.who, why=why, last_file=name, until=until))
 
 
 def _decide(target: str, trust: str, now: datetime | None, **fields: str) -> None:
@@ -120,10 +120,10 @@ def _decide(target: str, trust: str, now: datetime | None, **fields: str) -> Non
     from shared.config import explain
     from shared.contracts import outbound as contract
 
-    bridge = create_target(target, trust, now)
-    with failing():
+    destination = create_target(target, trust, now)
+    with exit_on_error():
         try:
-            decision = contract.CompletionDecision.model_validate({"who": bridge.who, **fields})
+            decision = contract.CompletionDecision.model_validate({"who": destination.who, **fields})
         except ValidationError as error:
             raise ConfigurationError(explain(error)) from None
-    answer(bridge.act(contract.DECIDE_COMPLETION, **decision.model_dump(exclude_defaults=True)))
+    run_and_print(destination.act(contract.DECIDE_COMPLETION, **decision.model_dump(exclude_defaults=True)))

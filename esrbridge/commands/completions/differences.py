@@ -5,7 +5,7 @@ from typing import Annotated
 import typer
 
 from esrbridge.commands.completions.actions import app
-from esrbridge.commands.options import Trust, answer, create_target
+from esrbridge.commands.options import Trust, run_and_print, create_target
 
 __all__ = ["app"]
 
@@ -21,4 +21,4 @@ def differences(
     """List where ESR's last full file differs from what ESR had confirmed."""
     from shared.contracts import competency as contract
 
-    answer(create_target(target, trust).read(contract.GET_COMPARISON, limit=limit))
+    run_and_print(create_target(target, trust).read(contract.GET_COMPARISON, limit=limit))

@@ -5,12 +5,12 @@ from typing import Annotated, Final, Literal
 
 import typer
 
-from esrbridge.commands.options import Trust, answer, create_target
-from shared.choices import MOST_LIVES, MOST_ROWS
+from esrbridge.commands.options import Trust, run_and_print, create_target
+from shared.choices import MAX_COMPLETION_HISTORIES, MAX_ROWS
 
 app: Final = typer.Typer(no_args_is_help=True, help="Completions on their way to ESR, and ESR's answers.")
 
-Where = Annotated[
+TargetArgument = Annotated[
     str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of confirmations.")
 ]
 PersonId = Annotated[str | None, typer.Option("--person", help="Only of this person (ESR's person ID).")]
@@ -18,7 +18,7 @@ Key = Annotated[str | None, typer.Option("--key", help="Only of this completion 
 Reference = Annotated[str | None, typer.Option("--reference", help="Only of this reference, which ESR echoes.")]
 File = Annotated[str | None, typer.Option("--file", help="Only of this completion file.")]
 After = Annotated[str, typer.Option("--after", help="Go on after the page that ended so.")]
-Limit = Annotated[int, typer.Option("--limit", min=1, max=MOST_ROWS, help="Rows of a page.")]
+Limit = Annotated[int, typer.Option("--limit", min=1, max=MAX_ROWS, help="Rows of a page.")]
 
 
 @app.callback()
@@ -28,7 +28,7 @@ def completions() -> None:
 
 @app.command("list")
 def list_(
-    target: Where,
+    target: TargetArgument,
     state: Annotated[
         Literal["open", "confirmed", "rejected"] | None, typer.Option("--state", help="Only in this state.")
     ] = None,
@@ -47,7 +47,7 @@ def list_(
     """List sent items by file and position, with their status."""
     from shared.contracts import confirmations as contract
 
-    answer(
+    run_and_print(
         create_target(target, trust).read(
             contract.LIST_ITEMS,
             state=state,
@@ -65,19 +65,19 @@ def list_(
 
 @app.command()
 def show(
-    target: Where,
+    target: TargetArgument,
     person: PersonId = None,
     key: Key = None,
     reference: Reference = None,
     file: File = None,
     after: After = "",
-    limit: Annotated[int, typer.Option("--limit", min=1, max=MOST_LIVES, help="Completions of a page.")] = 50,
+    limit: Annotated[int, typer.Option("--limit", min=1, max=MAX_COMPLETION_HISTORIES, help="Completions of a page.")] = 50,
     trust: Trust = "",
 ) -> None:
     """Show the history of each completion since the LMS reported it, with every item and confirmation."""
     from shared.contracts import confirmations as contract
 
-    answer(
+    run_and_print(
         create_target(target, trust).read(
             contract.GET_LEDGER, person_id=person, key=key, reference=reference, file=file, after=after, limit=limit
         )
@@ -85,16 +85,16 @@ def show(
 
 
 @app.command()
-def files(target: Where, file: File = None, after: After = "", limit: Limit = 100, trust: Trust = "") -> None:
+def files(target: TargetArgument, file: File = None, after: After = "", limit: Limit = 100, trust: Trust = "") -> None:
     """Show each completion file, newest first: sent = confirmed + refused + open, and what is open by reference."""
     from shared.contracts import confirmations as contract
 
-    answer(create_target(target, trust).read(contract.LIST_SENT_FILES, file=file, after=after, limit=limit))
+    run_and_print(create_target(target, trust).read(contract.LIST_SENT_FILES, file=file, after=after, limit=limit))
 
 
 @app.command()
 def night(
-    target: Where,
+    target: TargetArgument,
     since: Annotated[datetime | None, typer.Option("--since", formats=["%Y-%m-%d"], help="First day.")] = None,
     until: Annotated[datetime | None, typer.Option("--until", formats=["%Y-%m-%d"], help="Last day.")] = None,
     trust: Trust = "",
@@ -102,7 +102,7 @@ def night(
     """Show the files of each day together, newest first."""
     from shared.contracts import confirmations as contract
 
-    answer(
+    run_and_print(
         create_target(target, trust).read(
             contract.LIST_NIGHTS, since=since.date() if since else None, until=until.date() if until else None
         )
@@ -110,16 +110,16 @@ def night(
 
 
 @app.command()
-def refused(target: Where, trust: Trust = "") -> None:
+def refused(target: TargetArgument, trust: Trust = "") -> None:
     """Show refusals by ESR's code, with the meaning, the advice, the bridge's next step, the count and the age."""
     from shared.contracts import confirmations as contract
 
-    answer(create_target(target, trust).read(contract.LIST_REFUSALS))
+    run_and_print(create_target(target, trust).read(contract.LIST_REFUSALS))
 
 
 @app.command()
-def unmatched(target: Where, after: After = "", limit: Limit = 100, trust: Trust = "") -> None:
+def unmatched(target: TargetArgument, after: After = "", limit: Limit = 100, trust: Trust = "") -> None:
     """Show confirmations from ESR that match nothing that was sent, or contradict others."""
     from shared.contracts import confirmations as contract
 
-    answer(create_target(target, trust).read(contract.LIST_ANOMALIES, after=after, limit=limit))
+    run_and_print(create_target(target, trust).read(contract.LIST_ANOMALIES, after=after, limit=limit))

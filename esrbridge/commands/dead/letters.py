@@ -9,8 +9,8 @@ import typer
 from rich.console import Console
 
 from esrbridge.commands.dead import runs
-from esrbridge.commands.options import JsonOption, Now, Trust, Why, answer, awaited, create_target, failing, out
-from shared.choices import LetterState
+from esrbridge.commands.options import JsonOption, Now, Trust, Why, run_and_print, run_async, create_target, exit_on_error, print_json
+from shared.choices import DeadLetterState
 from shared.errors import ConfigurationError
 
 app = typer.Typer(no_args_is_help=True, help="Find, mend, replay and close records that failed, one or many.")
@@ -23,7 +23,7 @@ LetterId = Annotated[str, typer.Argument(help="The letter's id, or the first cha
 def list_(
     target: Target,
     trust: Trust = "",
-    state: LetterState = "open",
+    state: DeadLetterState = "open",
     code: Annotated[str, typer.Option(help="Only letters with this code.")] = "",
     type_: Annotated[str, typer.Option("--type", help="Only records of this type, as person.upsert.")] = "",
     cause: Annotated[str, typer.Option(help="Only letters of this group, as 'dead groups' names it.")] = "",
@@ -39,31 +39,31 @@ def list_(
 
     filters = {"state": state, "code": code, "type": type_, "cause": cause, "file": file, "line": line}
     filters |= {"staff": staff, "assignee": assignee}
-    found = awaited(workflows.list_letters(create_target(target, trust), filters, limit))
+    rows = run_async(workflows.list_letters(create_target(target, trust), filters, limit))
     if json_:
-        out(found)
+        print_json(rows)
         return
     screen = Console(soft_wrap=True)
-    for letter in found:
+    for letter in rows:
         where = f"{letter['file']} line {letter['line']}" if letter["file"] else letter["type"]
         screen.print(f"{letter['id'][:12]}  {letter['vpd']}  {where}  {letter['code']}: {letter['reason']}")
-    screen.print(f"{len(found)} {state}")
+    screen.print(f"{len(rows)} {state}")
 
 
 @app.command("groups")
-def groups_(target: Target, trust: Trust = "", state: LetterState = "open", json_: JsonOption = False) -> None:
+def groups_(target: Target, trust: Trust = "", state: DeadLetterState = "open", json_: JsonOption = False) -> None:
     """List the causes of failed records, largest group first, with what to do about each."""
     from shared.contracts import dead_letters as contract
 
-    found = awaited(create_target(target, trust).read(contract.LIST_GROUPS, state=state))
+    causes = run_async(create_target(target, trust).read(contract.LIST_GROUPS, state=state))
     if json_:
-        out(found)
+        print_json(causes)
         return
     screen = Console(soft_wrap=True)
-    for group in found:
+    for group in causes:
         number = f"{group['letters']:>7}{'+' if group['more'] else ' '}"
         screen.print(f"{number} {group['cause']}  {group['meaning']}. {group['advice']}", highlight=False)
-    if not found:
+    if not causes:
         screen.print(f"0 {state}")
 
 
@@ -78,7 +78,7 @@ def show(
     """Show one failed record. Its values are masked unless you reveal them."""
     from esrbridge.commands.dead import workflows
 
-    answer(workflows.show_letter(create_target(target, trust), letter, edits=edits, reveal=reveal))
+    run_and_print(workflows.show_letter(create_target(target, trust), letter, edits=edits, reveal=reveal))
 
 
 @app.command()
@@ -95,10 +95,10 @@ def edit(
     from esrbridge.commands.dead import workflows
     from shared.contracts import dead_letters as contract
 
-    with failing():
-        changes = dict(_assignment(one) for one in set_)
+    with exit_on_error():
+        changes = dict(_parse_assignment(assignment) for assignment in set_)
     operation = contract.EDIT_AND_REPLAY_LETTER if replay else contract.EDIT_LETTER
-    answer(workflows.change_letter(create_target(target, trust, now), operation, letter, why, columns=changes))
+    run_and_print(workflows.change_letter(create_target(target, trust, now), operation, letter, why, columns=changes))
 
 
 @app.command()
@@ -115,13 +115,13 @@ def replay(
     """Send failed records back to their queues, and show the results."""
     from esrbridge.commands.dead import workflows
 
-    with failing():
+    with exit_on_error():
         if not letters and not everything:
             raise ConfigurationError("name the letters to replay, or use --all")
     filters = {"code": code} if everything else None
-    results = awaited(workflows.replay_letters(create_target(target, trust, now), letters or [], filters, why))
+    results = run_async(workflows.replay_letters(create_target(target, trust, now), letters or [], filters, why))
     if json_:
-        out(results)
+        print_json(results)
     else:
         for letter in results:
             typer.echo(f"{letter['id'][:12]}  {letter['state']}  {letter['code'] if letter['state'] == 'open' else ''}")
@@ -133,7 +133,7 @@ def discard(target: Target, letter: LetterId, why: Why, trust: Trust = "") -> No
     from esrbridge.commands.dead import workflows
     from shared.contracts import dead_letters as contract
 
-    answer(workflows.change_letter(create_target(target, trust), contract.DISCARD_LETTER, letter, why))
+    run_and_print(workflows.change_letter(create_target(target, trust), contract.DISCARD_LETTER, letter, why))
 
 
 @app.command()
@@ -148,14 +148,14 @@ def undo(
     from esrbridge.commands.dead import workflows
     from shared.contracts import dead_letters as contract
 
-    with failing():
+    with exit_on_error():
         if bool(letter) == bool(plan):
             raise ConfigurationError("name a letter, or a plan with --plan")
-    bridge = create_target(target, trust)
+    destination = create_target(target, trust)
     if plan:
-        answer(workflows.control_run(bridge, plan, "undo", why))
+        run_and_print(workflows.control_run(destination, plan, "undo", why))
     else:
-        answer(workflows.change_letter(bridge, contract.REOPEN_LETTER, letter, why))
+        run_and_print(workflows.change_letter(destination, contract.REOPEN_LETTER, letter, why))
 
 
 @app.command()
@@ -170,14 +170,14 @@ def audit(
     """List who did what to failed records, when and why, as JSON, oldest first."""
     from shared.contracts import dead_letters as contract
 
-    answer(
+    run_and_print(
         create_target(target, trust).read(
             contract.LIST_ACTIONS, letter=letter, operation=plan, after=after, limit=limit
         )
     )
 
 
-def _assignment(text: str) -> tuple[str, str]:
+def _parse_assignment(text: str) -> tuple[str, str]:
     name, equals, value = text.partition("=")
     if not name or not equals:
         raise ConfigurationError("--set takes column=value")

@@ -5,8 +5,8 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, answer, create_target, failing
-from shared.choices import MOST_ROWS, PAGE
+from esrbridge.commands.options import Now, Trust, Why, run_and_print, create_target, exit_on_error
+from shared.choices import MAX_ROWS, DEFAULT_PAGE_SIZE
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -128,13 +128,13 @@ def runs(
     """Show plans and runs, or the progress of one, as JSON."""
     from shared.contracts import dead_letter_runs as contract
 
-    bridge = create_target(target, trust)
+    destination = create_target(target, trust)
     if not number:
-        answer(bridge.read(contract.LIST_RUNS, limit=PAGE if bridge.is_remote else FOLDER_RUNS_LISTED))
+        run_and_print(destination.read(contract.LIST_RUNS, limit=DEFAULT_PAGE_SIZE if destination.is_remote else FOLDER_RUNS_LISTED))
     elif letters:
-        answer(bridge.read(contract.LIST_RUN_ITEMS.at(number), limit=MOST_ROWS))
+        run_and_print(destination.read(contract.LIST_RUN_ITEMS.at(number), limit=MAX_ROWS))
     else:
-        answer(bridge.read(contract.GET_RUN.at(number)))
+        run_and_print(destination.read(contract.GET_RUN.at(number)))
 
 
 def approve(target: Target, number: Number, why: Why, trust: Trust = "") -> None:
@@ -170,7 +170,7 @@ def _create_filters(
     letters: list[str] | None, everything: bool, code: str, type_: str, cause: str, file: str, staff: str
 ) -> dict[str, str] | None:
     """Return the filters of ``--all``, or None if the dead letters are named. Exactly one of the two is needed."""
-    with failing():
+    with exit_on_error():
         if bool(letters) == everything:
             raise ConfigurationError("name the letters, or use --all")
     return {"code": code, "type": type_, "cause": cause, "file": file, "staff": staff} if everything else None
@@ -187,10 +187,10 @@ def _change(
 ) -> None:
     from esrbridge.commands.dead import workflows
 
-    answer(workflows.change_selection(create_target(target, trust), operation, letters or [], filters, why, **fields))
+    run_and_print(workflows.change_selection(create_target(target, trust), operation, letters or [], filters, why, **fields))
 
 
 def _decide(target: str, trust: str, number: int, action: str, why: str, now: datetime | None = None) -> None:
     from esrbridge.commands.dead import workflows
 
-    answer(workflows.control_run(create_target(target, trust, now), number, action, why))
+    run_and_print(workflows.control_run(create_target(target, trust, now), number, action, why))

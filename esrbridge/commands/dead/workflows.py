@@ -7,8 +7,8 @@ from typing import Any, Final
 
 from esrbridge.targets.session import Session
 from esrbridge.targets.target import Target
-from services.console.limits import Limits
-from shared.choices import MOST_ROWS
+from services.console.limits import DeadLetterLimits
+from shared.choices import MAX_ROWS
 from shared.contracts import dead_letter_runs as runs
 from shared.contracts import dead_letters as contract
 from shared.contracts.operation import AnyOperation
@@ -78,7 +78,7 @@ async def change_letter(target: Target, operation: AnyOperation, prefix: str, wh
 
 async def replay_letters(target: Target, prefixes: Sequence[str], filters: Json | None, why: str) -> list[Json]:
     """Replay the dead letters that are named or match, one by one. A folder returns their state afterwards."""
-    limit = Limits().replays_alone
+    limit = DeadLetterLimits().replays_alone
 
     async def work(session: Session) -> list[Json]:
         keys = [await _find_letter(target, session, prefix) for prefix in prefixes]
@@ -139,7 +139,7 @@ async def _list_pages(session: Session, filters: Json, limit: int) -> list[contr
     for vpd in session.list_trusts():
         after = ""
         while len(letters) < limit:
-            size = min(MOST_ROWS, limit - len(letters))
+            size = min(MAX_ROWS, limit - len(letters))
             page = await session.call_for(vpd, contract.LIST_LETTERS, after=after, limit=size, **filters)
             letters += page
             if len(page) < size:
@@ -159,7 +159,7 @@ async def _find_letter(target: Target, session: Session, prefix: str) -> LetterK
     if isinstance(session, FolderSession):
         for vpd in session.list_trusts():
             async with session.source.readers["console"].trust(vpd) as connection:
-                keys += [LetterKey(vpd, row.id) for row in await store.starting_with(connection, vpd, prefix)]
+                keys += [LetterKey(vpd, row.id) for row in await store.find_by_prefix(connection, vpd, prefix)]
     if len(keys) != 1:
         raise ConfigurationError(f"{len(keys)} dead letters begin with {prefix}; one is needed")
     return keys[0]

@@ -6,7 +6,7 @@ from typing import Final
 
 from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
-from sandbox.totara.certifications.state import Record
+from sandbox.totara.certifications.state import CertificationRecord
 
 #: Who is suspended or deleted is passed over until that is undone.
 _ACTIVE: Final = (
@@ -19,7 +19,7 @@ def run(db: sqlite3.Connection, now: int) -> None:
     """Run the hourly task at ``now``. A record past both its window and its expiry goes through both at once."""
     _repair(db, now)
     for row in db.execute(_ACTIVE.format("opens"), (certs.CERTIFIED, now)).fetchall():
-        _open(db, row["userid"], row["certifid"], now)
+        _open_window(db, row["userid"], row["certifid"], now)
     for row in db.execute(_ACTIVE.format("expires"), (certs.WINDOW_OPEN, now)).fetchall():
         _expire(db, row["userid"], row["certifid"], now)
 
@@ -31,32 +31,32 @@ def _repair(db: sqlite3.Connection, now: int) -> None:
         "on c.userid = a.userid and c.certifid = a.certifid where c.id is null"
     )
     for row in db.execute(missing).fetchall():
-        due = certs.record(db, row["userid"], row["certifid"]).due
-        certs.put_record(db, row["userid"], row["certifid"], Record(due=due), now)
+        due = certs.get_record(db, row["userid"], row["certifid"]).due
+        certs.put_record(db, row["userid"], row["certifid"], CertificationRecord(due=due), now)
 
 
-def _open(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
+def _open_window(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
     """Open a window: a copy to the history, the programme incomplete. The record's own ``timemodified`` stays."""
-    held = certs.record(db, userid, certifid)
-    if not held.sound:
+    current = certs.get_record(db, userid, certifid)
+    if not current.is_consistent:
         text = "Tried to set state to Window open, but failed"
-        certs.event(db, now, "log", userid, certifid, text)
+        certs.record_event(db, now, "log", userid, certifid, text)
         return
-    row = certs.history_row(userid, certifid, held, now)
-    certs.forget_history(db, row)
+    row = certs.history_row(userid, certifid, current, now)
+    certs.delete_history(db, row)
     state.insert(db, "certif_history", row)
     key = (userid, certifid)
     db.execute("update certif_completion set state = ? where userid = ? and certifid = ?", (certs.WINDOW_OPEN, *key))
-    certs.put_programme(db, userid, certifid, replace(held, state=certs.WINDOW_OPEN), now)
+    certs.put_programme(db, userid, certifid, replace(current, state=certs.WINDOW_OPEN), now)
 
 
 def _expire(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
     """Expire a record: its dates are cleared, and the programme's due date keeps the old expiry."""
-    held = certs.record(db, userid, certifid)
+    current = certs.get_record(db, userid, certifid)
     db.execute(
         "update certif_completion set state = ?, completed = 0, opens = 0, expires = 0, baseline = 0, "
         "timemodified = ? where userid = ? and certifid = ?",
         (certs.EXPIRED, now, userid, certifid),
     )
-    certs.put_programme(db, userid, certifid, Record(certs.EXPIRED, due=held.due), now)
-    certs.event(db, now, "failure_to_recertify", userid, certifid)
+    certs.put_programme(db, userid, certifid, CertificationRecord(certs.EXPIRED, due=current.due), now)
+    certs.record_event(db, now, "failure_to_recertify", userid, certifid)

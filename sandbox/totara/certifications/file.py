@@ -49,37 +49,37 @@ def read(content: bytes, settings: UploadSettings) -> list[dict[str, str]]:
     if not lines:
         raise RefusedFileError("The CSV file is empty")
     header = [name.strip() for name in lines[0]]
-    wrong = [f"Unknown column '{name}'" for name in header if name not in COLUMNS]
-    wrong += [f"Missing required column '{name}'" for name in COLUMNS if name not in header]
-    if wrong:
-        raise RefusedFileError("\n".join(wrong))
+    errors = [f"Unknown column '{name}'" for name in header if name not in COLUMNS]
+    errors += [f"Missing required column '{name}'" for name in COLUMNS if name not in header]
+    if errors:
+        raise RefusedFileError("\n".join(errors))
     if any(len(line) != len(header) for line in lines):
         raise RefusedFileError("Invalid CSV file format - number of columns is not constant!")
     return [dict(zip(header, line, strict=True)) for line in lines[1:]]
 
 
-def shortened(row: dict[str, str]) -> tuple[dict[str, str], str]:
+def truncate_row(row: dict[str, str]) -> tuple[dict[str, str], str]:
     """Return a row as it can be stored, and the errors for values that were cut."""
-    cut = [name for name, limit in COLUMNS.items() if len(row[name]) > limit]
-    stored = {name: f"{row[name][: COLUMNS[name] - 3]}..." if name in cut else row[name] for name in COLUMNS}
-    return stored, "".join(f"fieldtoolarge_{name};" for name in cut)
+    too_long = [name for name, limit in COLUMNS.items() if len(row[name]) > limit]
+    stored = {name: f"{row[name][: COLUMNS[name] - 3]}..." if name in too_long else row[name] for name in COLUMNS}
+    return stored, "".join(f"fieldtoolarge_{name};" for name in too_long)
 
 
-def day_of(text: str, date_format: str) -> date | None:
+def parse_date(text: str, date_format: str) -> date | None:
     """Return a date that is in the calendar and in the format, else None."""
-    found = _parts(text, date_format)
+    parts = _parse_date_parts(text, date_format)
     try:
-        return date(*found) if found else None
+        return date(*parts) if parts else None
     except ValueError:
         return None
 
 
-def rolled(text: str, date_format: str) -> date | None:
+def parse_date_with_rollover(text: str, date_format: str) -> date | None:
     """Return a date in the format, impossible ones rolled over: 31 February is 3 March. Else None."""
-    found = _parts(text, date_format)
-    if found is None or found[0] == 0:
+    parts = _parse_date_parts(text, date_format)
+    if parts is None or parts[0] == 0:
         return None
-    year, month, number = found
+    year, month, number = parts
     index = year * 12 + month - 1
     return date(index // 12, index % 12 + 1, 1) + timedelta(days=number - 1)
 
@@ -89,20 +89,20 @@ def midnight(day: date, zone: str) -> int:
     return int(datetime.combine(day, time(), ZoneInfo(zone)).timestamp())
 
 
-def same_idnumber(rows: list[dict[str, str]]) -> set[str]:
+def find_conflicting_idnumbers(rows: list[dict[str, str]]) -> set[str]:
     """Return the idnumbers that appear with more than one short name."""
     names: dict[str, set[str]] = defaultdict(set)
     for row in rows:
         if row["certificationidnumber"].strip() and row["certificationshortname"].strip():
             names[row["certificationidnumber"].strip()].add(row["certificationshortname"].strip())
-    return {idnumber for idnumber, found in names.items() if len(found) > 1}
+    return {idnumber for idnumber, short_names in names.items() if len(short_names) > 1}
 
 
-def _parts(text: str, date_format: str) -> tuple[int, int, int] | None:
+def _parse_date_parts(text: str, date_format: str) -> tuple[int, int, int] | None:
     pattern = "".join(_PARTS.get(letter) or re.escape(letter) for letter in date_format)
-    found = re.fullmatch(pattern, text, re.ASCII)
-    if not found:
+    match = re.fullmatch(pattern, text, re.ASCII)
+    if not match:
         return None
-    named = found.groupdict()
+    named = match.groupdict()
     year = int(named["Y"]) if "Y" in named else int(named["y"]) + (1900 if int(named["y"]) >= 70 else 2000)
     return year, int(named["m"]), int(named["d"])

@@ -16,9 +16,9 @@ from sandbox.totara.certifications import file as files
 from sandbox.totara.certifications import report, upload
 from sandbox.totara.certifications import state as certs
 from sandbox.totara.certifications.file import UploadSettings
-from sandbox.totara.certifications.rules import METHODS, recertified
-from sandbox.totara.certifications.state import Record
-from shared.files import put_file
+from sandbox.totara.certifications.rules import METHODS, calculate_renewal
+from sandbox.totara.certifications.state import CertificationRecord
+from shared.files import write_atomically
 from shared.json_types import Json
 
 _PERSON: Final = (
@@ -34,7 +34,7 @@ class TotaraCertifications(TotaraSite):
 
     def prepare_certifications(self) -> None:
         """Make the tables that are missing."""
-        database.create(self._path, certs.SCHEMA, {})
+        database.create_database(self._path, certs.SCHEMA, {})
 
     # By hand
 
@@ -79,7 +79,7 @@ class TotaraCertifications(TotaraSite):
     def _edit(self, username: str, certification: str, **values: Any) -> None:  # noqa: ANN401
         with database.transaction(self._path) as db:
             key = self._key(db, username, certification)
-            certs.put_record(db, *key, replace(certs.record(db, *key), **values), self._now())
+            certs.put_record(db, *key, replace(certs.get_record(db, *key), **values), self._now())
 
     # The learner
 
@@ -92,13 +92,13 @@ class TotaraCertifications(TotaraSite):
         with database.transaction(self._path) as db:
             key = self._key(db, username, certification)
             certs.assign(db, *key, now)
-            held = certs.record(db, *key)
-            if held.state == certs.CERTIFIED:
+            current = certs.get_record(db, *key)
+            if current.state == certs.CERTIFIED:
                 return False
-            terms = certs.terms(db, key[1], self.settings.zone)
-            expires, opens = recertified(terms, now, held.expires, held.due)
-            certs.put_record(db, *key, Record(certs.CERTIFIED, now, opens, expires, expires, expires), now)
-            certs.event(db, now, "program_completed", *key)
+            terms = certs.get_terms(db, key[1], self.settings.zone)
+            expires, opens = calculate_renewal(terms, now, current.expires, current.due)
+            certs.put_record(db, *key, CertificationRecord(certs.CERTIFIED, now, opens, expires, expires, expires), now)
+            certs.record_event(db, now, "program_completed", *key)
         return True
 
     # The clock
@@ -118,29 +118,29 @@ class TotaraCertifications(TotaraSite):
         The settings stay those of the form until they are given anew. Raises RefusedFileError; ``kind`` is the upload
         form, of which this site has the one for certifications.
         """
-        self.upload_settings = chosen = settings or self.upload_settings
-        rows = files.read(content, chosen)
+        self.upload_settings = form_settings = settings or self.upload_settings
+        rows = files.read(content, form_settings)
         now = self._now()
         with database.transaction(self._path) as db:
             for row in rows:
-                stored, errors = files.shortened(row)
+                stored, errors = files.truncate_row(row)
                 state.insert(db, "cert_import", stored | {"timecreated": now, "importerrormsg": errors})
-            task = {"timecreated": now, "runs_at": now, "settings": json.dumps(asdict(chosen) | {"kind": kind})}
+            task = {"timecreated": now, "runs_at": now, "settings": json.dumps(asdict(form_settings) | {"kind": kind})}
             state.insert(db, "cert_task", task)
         return len(rows)
 
     def run_adhoc(self) -> int:
         """Run the due tasks and return how many finished. One that aborts is retried after a minute."""
-        now, ended = self._now(), 0
+        now, finished = self._now(), 0
         for task in self._rows(f"select * from cert_task where done = 0 and runs_at <= {now} order by id"):  # noqa: S608
-            chosen = json.loads(task["settings"])
-            del chosen["kind"]
+            form_settings = json.loads(task["settings"])
+            del form_settings["kind"]
             with database.transaction(self._path) as db:
-                done = upload.run(db, task["timecreated"], UploadSettings(**chosen), self.settings.zone, now)
+                done = upload.run(db, task["timecreated"], UploadSettings(**form_settings), self.settings.zone, now)
                 later = {"runs_at": now + upload.RETRY_SECONDS, "done": int(done)}
                 state.update(db, "cert_task", task["id"], later)
-            ended += done
-        return ended
+            finished += done
+        return finished
 
     # What can be read
 
@@ -151,13 +151,13 @@ class TotaraCertifications(TotaraSite):
     def completions(self, certification: str | None = None) -> list[Json]:
         """Return current records with the programme's due date, of one certification or of all."""
         joined = " left join prog_completion p on p.userid = t.userid and p.certifid = t.certifid"
-        found = self._rows(_PERSON.format(", p.due", "certif_completion", joined))
-        return [row for row in found if certification in (None, row["certification"])]
+        records = self._rows(_PERSON.format(", p.due", "certif_completion", joined))
+        return [row for row in records if certification in (None, row["certification"])]
 
     def history(self, certification: str | None = None) -> list[Json]:
         """Return history rows, of one certification or of all."""
-        found = self._rows(_PERSON.format("", "certif_history", ""))
-        return [row for row in found if certification in (None, row["certification"])]
+        records = self._rows(_PERSON.format("", "certif_history", ""))
+        return [row for row in records if certification in (None, row["certification"])]
 
     def evidence(self) -> list[Json]:
         """Return the items of the evidence bank that uploads made."""
@@ -170,14 +170,14 @@ class TotaraCertifications(TotaraSite):
     def certification_report(self, *, history: bool = False) -> bytes:
         """Return a certification report as CSV: current records, or with ``history`` the earlier ones."""
         if history:
-            return report.history(self.history(), self.settings.zone)
-        return report.current(self.completions(), self.settings.zone)
+            return report.render_history(self.history(), self.settings.zone)
+        return report.render_current(self.completions(), self.settings.zone)
 
     def write_certification_report(self, path: Path, *, history: bool = False) -> bool:
         """Write a report as its schedule exports it to the file system: not at all when it has no rows."""
         if not (self.history() if history else self.completions()):
             return False
-        put_file(path, self.certification_report(history=history))
+        write_atomically(path, self.certification_report(history=history))
         return True
 
     @staticmethod

@@ -32,14 +32,14 @@ STATES: Final = {
 }
 
 
-def current(rows: Iterable[Mapping[str, Any]], zone: str) -> bytes:
+def render_current(rows: Iterable[Mapping[str, Any]], zone: str) -> bytes:
     """Return current records as CSV in UTF-8, dates in the site's zone; a record without dates has empty cells."""
-    return _written(HEADINGS, ([*_names(row), *STATES[row["state"]], *_dates(row, zone), ""] for row in rows))
+    return _render_csv(HEADINGS, ([*_names(row), *STATES[row["state"]], *_dates(row, zone), ""] for row in rows))
 
 
-def history(rows: Iterable[Mapping[str, Any]], zone: str) -> bytes:
+def render_history(rows: Iterable[Mapping[str, Any]], zone: str) -> bytes:
     """Return the history as CSV, likewise."""
-    return _written(HISTORY_HEADINGS, ([*_names(row), *_dates(row, zone), ""] for row in rows))
+    return _render_csv(HISTORY_HEADINGS, ([*_names(row), *_dates(row, zone), ""] for row in rows))
 
 
 def _names(row: Mapping[str, Any]) -> list[str]:
@@ -47,10 +47,10 @@ def _names(row: Mapping[str, Any]) -> list[str]:
 
 
 def _dates(row: Mapping[str, Any], zone: str) -> list[str]:
-    return [_shown(row[name], zone) for name in ("completed", "expires", "opens")]
+    return [_format_timestamp(row[name], zone) for name in ("completed", "expires", "opens")]
 
 
-def _written(headings: Iterable[str], rows: Iterable[list[str]]) -> bytes:
+def _render_csv(headings: Iterable[str], rows: Iterable[list[str]]) -> bytes:
     text = io.StringIO(newline="")
     writer = csv.writer(text)
     writer.writerow(headings)
@@ -58,5 +58,5 @@ def _written(headings: Iterable[str], rows: Iterable[list[str]]) -> bytes:
     return text.getvalue().encode()
 
 
-def _shown(moment: int, zone: str) -> str:
-    return datetime.fromtimestamp(moment, ZoneInfo(zone)).strftime("%d %b %Y at %H:%M") if moment else ""
+def _format_timestamp(timestamp: int, zone: str) -> str:
+    return datetime.fromtimestamp(timestamp, ZoneInfo(zone)).strftime("%d %b %Y at %H:%M") if timestamp else ""

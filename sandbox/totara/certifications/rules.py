@@ -17,7 +17,7 @@ METHODS: Final = {"completion": COMPLETION, "expiry": EXPIRY, "fixed": FIXED}
 
 _MONTHS: Final = {"month": 1, "year": 12}
 _DAYS: Final = {"day": 1, "week": 7}
-_STEPS: Final = 10_000
+_MAX_STEPS: Final = 10_000
 
 
 class UnusableSettingsError(Exception):
@@ -25,7 +25,7 @@ class UnusableSettingsError(Exception):
 
 
 @dataclass(frozen=True, slots=True)
-class Terms:
+class RenewalTerms:
     """How a certification is renewed."""
 
     method: int
@@ -35,56 +35,56 @@ class Terms:
     zone: ZoneInfo
 
 
-def shifted(moment: int, period: str, sign: int, zone: ZoneInfo) -> int:
+def shift_timestamp(timestamp: int, period: str, sign: int, zone: ZoneInfo) -> int:
     """Shift a timestamp by a period in local time. Days beyond the end of a month roll over into the next."""
     number, _, unit = period.strip().partition(" ")
     unit = unit.strip().removesuffix("s")
     if not number.isdigit() or int(number) == 0 or unit not in _MONTHS | _DAYS:
         raise UnusableSettingsError
     count = sign * int(number)
-    here = datetime.fromtimestamp(moment, zone)
-    day = here.date() + timedelta(days=count * _DAYS.get(unit, 0))
+    local = datetime.fromtimestamp(timestamp, zone)
+    day = local.date() + timedelta(days=count * _DAYS.get(unit, 0))
     if unit in _MONTHS:
-        index = here.year * 12 + here.month - 1 + count * _MONTHS[unit]
-        day = date(index // 12, index % 12 + 1, 1) + timedelta(days=here.day - 1)
-    return int(datetime.combine(day, time(here.hour, here.minute, here.second), zone).timestamp())
+        index = local.year * 12 + local.month - 1 + count * _MONTHS[unit]
+        day = date(index // 12, index % 12 + 1, 1) + timedelta(days=local.day - 1)
+    return int(datetime.combine(day, time(local.hour, local.minute, local.second), zone).timestamp())
 
 
-def recertified(terms: Terms, completed: int, expires: int, due: int) -> tuple[int, int]:
+def calculate_renewal(terms: RenewalTerms, completed: int, expires: int, due: int) -> tuple[int, int]:
     """Return new expiry and opening of the window. Raises UnusableSettingsError."""
     base = {COMPLETION: _from_completion, EXPIRY: _from_expiry, FIXED: _from_fixed}[terms.method](
         terms, completed, expires, due
     )
-    new = shifted(base, terms.active, 1, terms.zone)
-    return new, shifted(new, terms.window, -1, terms.zone)
+    new = shift_timestamp(base, terms.active, 1, terms.zone)
+    return new, shift_timestamp(new, terms.window, -1, terms.zone)
 
 
-def _from_completion(_: Terms, completed: int, __: int, ___: int) -> int:
+def _from_completion(_: RenewalTerms, completed: int, __: int, ___: int) -> int:
     return completed
 
 
-def _from_expiry(terms: Terms, completed: int, expires: int, due: int) -> int:
+def _from_expiry(terms: RenewalTerms, completed: int, expires: int, due: int) -> int:
     if not expires:
         return max(completed, due)
     if completed > expires:
         return completed
-    if completed < shifted(expires, terms.window, -1, terms.zone):
-        return shifted(expires, terms.active, -1, terms.zone)
+    if completed < shift_timestamp(expires, terms.window, -1, terms.zone):
+        return shift_timestamp(expires, terms.active, -1, terms.zone)
     return expires
 
 
-def _from_fixed(terms: Terms, completed: int, expires: int, due: int) -> int:
+def _from_fixed(terms: RenewalTerms, completed: int, expires: int, due: int) -> int:
     base = expires or due or completed
     if not terms.minimum.strip():
         return base
-    least = shifted(completed, terms.minimum, 1, terms.zone)
-    for _ in range(_STEPS):
-        if shifted(base, terms.minimum, -1, terms.zone) < completed:
+    earliest_expiry = shift_timestamp(completed, terms.minimum, 1, terms.zone)
+    for _ in range(_MAX_STEPS):
+        if shift_timestamp(base, terms.minimum, -1, terms.zone) < completed:
             break
-        base = shifted(base, terms.active, -1, terms.zone)
-    for _ in range(_STEPS):
-        further = shifted(base, terms.active, 1, terms.zone)
-        if further >= least:
+        base = shift_timestamp(base, terms.active, -1, terms.zone)
+    for _ in range(_MAX_STEPS):
+        next_expiry = shift_timestamp(base, terms.active, 1, terms.zone)
+        if next_expiry >= earliest_expiry:
             return base
-        base = further
+        base = next_expiry
     raise UnusableSettingsError

@@ -6,7 +6,7 @@ from typing import Any, Final
 from zoneinfo import ZoneInfo
 
 from sandbox.totara import state
-from sandbox.totara.certifications.rules import Terms
+from sandbox.totara.certifications.rules import RenewalTerms
 
 SCHEMA: Final = """
 create table if not exists certif (
@@ -53,7 +53,7 @@ EXPIRED: Final = "expired"
 
 
 @dataclass(frozen=True, slots=True)
-class Record:
+class CertificationRecord:
     """A certification's record of a person and its programme record; 0 is no date."""
 
     state: str = ASSIGNED
@@ -65,46 +65,46 @@ class Record:
     missing: bool = False
 
     @property
-    def dated(self) -> bool:
+    def has_dates(self) -> bool:
         """Whether it is certified, window open or not."""
         return self.state in (CERTIFIED, WINDOW_OPEN)
 
     @property
-    def sound(self) -> bool:
+    def is_consistent(self) -> bool:
         """Whether Totara considers the record consistent."""
         if self.missing:
             return False
-        if not self.dated:
+        if not self.has_dates:
             return not (self.completed or self.opens or self.expires)
         return 0 < self.completed <= self.opens <= self.expires == self.due and self.baseline > 0
 
 
-def terms(db: sqlite3.Connection, certifid: int, zone: str) -> Terms:
+def get_terms(db: sqlite3.Connection, certifid: int, zone: str) -> RenewalTerms:
     """Return how a certification is renewed."""
     row = db.execute("select * from certif where id = ?", (certifid,)).fetchone()
-    return Terms(row["method"], row["active"], row["minimum"], row["window"], ZoneInfo(zone))
+    return RenewalTerms(row["method"], row["active"], row["minimum"], row["window"], ZoneInfo(zone))
 
 
-def record(db: sqlite3.Connection, userid: int, certifid: int) -> Record:
+def get_record(db: sqlite3.Connection, userid: int, certifid: int) -> CertificationRecord:
     """Return the stored record. It is ``missing`` if either of its two rows is absent."""
-    own = state.find(db, "certif_completion", userid=userid, certifid=certifid)
+    certification_rows = state.find(db, "certif_completion", userid=userid, certifid=certifid)
     programme = state.find(db, "prog_completion", userid=userid, certifid=certifid)
     due = programme[0]["due"] if programme else 0
-    if not own:
-        return Record(due=due, missing=True)
-    row = own[0]
-    return Record(
+    if not certification_rows:
+        return CertificationRecord(due=due, missing=True)
+    row = certification_rows[0]
+    return CertificationRecord(
         row["state"], row["completed"], row["opens"], row["expires"], row["baseline"], due, missing=not programme
     )
 
 
-def put_record(db: sqlite3.Connection, userid: int, certifid: int, new: Record, now: int) -> None:
+def put_record(db: sqlite3.Connection, userid: int, certifid: int, new: CertificationRecord, now: int) -> None:
     """Replace both records, which get new ids."""
-    put_own(db, userid, certifid, new, now)
+    put_certification(db, userid, certifid, new, now)
     put_programme(db, userid, certifid, new, now)
 
 
-def put_own(db: sqlite3.Connection, userid: int, certifid: int, new: Record, now: int) -> None:
+def put_certification(db: sqlite3.Connection, userid: int, certifid: int, new: CertificationRecord, now: int) -> None:
     """Replace the certification's record only."""
     db.execute("delete from certif_completion where userid = ? and certifid = ?", (userid, certifid))
     values = {"state": new.state, "completed": new.completed, "opens": new.opens, "expires": new.expires}
@@ -112,7 +112,7 @@ def put_own(db: sqlite3.Connection, userid: int, certifid: int, new: Record, now
     state.insert(db, "certif_completion", keys | values | {"baseline": new.baseline})
 
 
-def put_programme(db: sqlite3.Connection, userid: int, certifid: int, new: Record, now: int) -> None:
+def put_programme(db: sqlite3.Connection, userid: int, certifid: int, new: CertificationRecord, now: int) -> None:
     """Replace the programme's record only; it is complete while certified and the window is shut."""
     db.execute("delete from prog_completion where userid = ? and certifid = ?", (userid, certifid))
     keys = {"userid": userid, "certifid": certifid, "timemodified": now}
@@ -120,7 +120,7 @@ def put_programme(db: sqlite3.Connection, userid: int, certifid: int, new: Recor
     state.insert(db, "prog_completion", keys | {"completed": completed, "due": new.due})
 
 
-def history_row(userid: int, certifid: int, old: Record, now: int) -> dict[str, Any]:
+def history_row(userid: int, certifid: int, old: CertificationRecord, now: int) -> dict[str, Any]:
     """Return the history row of a record."""
     return {
         "userid": userid, "certifid": certifid, "completed": old.completed, "expires": old.expires, "opens": old.opens,
@@ -128,7 +128,7 @@ def history_row(userid: int, certifid: int, old: Record, now: int) -> dict[str, 
     }  # fmt: skip
 
 
-def forget_history(db: sqlite3.Connection, row: dict[str, Any]) -> None:
+def delete_history(db: sqlite3.Connection, row: dict[str, Any]) -> None:
     """Remove the history row with the same dates, where there is one."""
     db.execute(
         "delete from certif_history where userid = ? and certifid = ? and completed = ? and expires = ?",
@@ -136,7 +136,7 @@ def forget_history(db: sqlite3.Connection, row: dict[str, Any]) -> None:
     )
 
 
-def event(db: sqlite3.Connection, now: int, name: str, userid: int = 0, certifid: int = 0, text: str = "") -> None:
+def record_event(db: sqlite3.Connection, now: int, name: str, userid: int = 0, certifid: int = 0, text: str = "") -> None:
     """Record an event or a completion log line."""
     values = {"time": now, "name": name, "userid": userid, "certifid": certifid, "text": text}
     state.insert(db, "cert_event", values)
@@ -148,22 +148,22 @@ def assign(db: sqlite3.Connection, userid: int, certifid: int, now: int, due: in
         return False
     state.insert(db, "certif_assignment", {"userid": userid, "certifid": certifid})
     old = state.find(db, "certif_history", userid=userid, certifid=certifid, unassigned=1)
-    new = Record(due=due)
+    new = CertificationRecord(due=due)
     if old:
         row = old[-1]
-        new = Record(row["state"], row["completed"], row["opens"], row["expires"], row["baseline"], row["expires"])
+        new = CertificationRecord(row["state"], row["completed"], row["opens"], row["expires"], row["baseline"], row["expires"])
         db.execute("delete from certif_history where id = ?", (row["id"],))
     put_record(db, userid, certifid, new, now)
-    event(db, now, "program_assigned", userid, certifid)
+    record_event(db, now, "program_assigned", userid, certifid)
     return True
 
 
 def unassign(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
     """Unassign a user. A record with dates moves to the history, marked ``unassigned``."""
-    old = record(db, userid, certifid)
-    if old.dated:
+    old = get_record(db, userid, certifid)
+    if old.has_dates:
         row = history_row(userid, certifid, old, now)
-        forget_history(db, row)
+        delete_history(db, row)
         state.insert(db, "certif_history", row | {"unassigned": 1})
     for table in ("certif_assignment", "certif_completion", "prog_completion"):
         db.execute(f"delete from {table} where userid = ? and certifid = ?", (userid, certifid))  # noqa: S608

@@ -14,8 +14,8 @@ from sandbox.totara import state
 from sandbox.totara.certifications import file as files
 from sandbox.totara.certifications import state as certs
 from sandbox.totara.certifications.file import UploadSettings
-from sandbox.totara.certifications.rules import UnusableSettingsError, recertified
-from sandbox.totara.certifications.state import Record
+from sandbox.totara.certifications.rules import UnusableSettingsError, calculate_renewal
+from sandbox.totara.certifications.state import CertificationRecord
 
 #: Seconds until a task that broke off is tried again.
 RETRY_SECONDS: Final = 60
@@ -24,7 +24,7 @@ Key = tuple[int, int]
 
 
 @dataclass(slots=True)
-class Row:
+class ImportRow:
     """A stored row with what was found for it."""
 
     stored: sqlite3.Row
@@ -46,14 +46,14 @@ class Row:
 
 
 @dataclass(slots=True)
-class Plan:
+class WritePlan:
     """What a task is going to write."""
 
-    records: dict[Key, Record] = field(default_factory=dict)
+    records: dict[Key, CertificationRecord] = field(default_factory=dict)
     history: list[dict[str, Any]] = field(default_factory=list)
 
     @property
-    def collides(self) -> bool:
+    def has_duplicate_history(self) -> bool:
         """Whether one history row would be written twice."""
         keys = [(row["userid"], row["certifid"], row["completed"], row["expires"]) for row in self.history]
         return len(set(keys)) < len(keys)
@@ -64,7 +64,7 @@ def run(db: sqlite3.Connection, timecreated: int, settings: UploadSettings, zone
     stored = db.execute(
         "select * from cert_import where timecreated = ? and processed = 0 order by id", (timecreated,)
     ).fetchall()
-    rows = [Row(one, errors=one["importerrormsg"]) for one in stored]
+    rows = [ImportRow(stored_row, errors=stored_row["importerrormsg"]) for stored_row in stored]
     _check(db, rows, settings)
     certified = [row for row in rows if row.matched]
     for row in certified:
@@ -76,114 +76,114 @@ def run(db: sqlite3.Connection, timecreated: int, settings: UploadSettings, zone
         _alert(db, now, "failed to complete successfully")
         return True
     for (userid, certifid), record in plan.records.items():
-        certs.put_own(db, userid, certifid, record, timecreated)
-    if plan.collides:
-        certs.event(db, now, "log", text="Task left transaction open")
+        certs.put_certification(db, userid, certifid, record, timecreated)
+    if plan.has_duplicate_history:
+        certs.record_event(db, now, "log", text="Task left transaction open")
         return False
     _write(db, plan, timecreated)
-    _evidence(db, rows, timecreated)
+    _create_evidence(db, rows, timecreated)
     _finish(db, rows, {row.stored["id"]: row.errors for row in rows}, now)
     _alert(db, now, "completed with errors" if any(row.errors for row in rows) else "successfully completed")
     return True
 
 
-def _check(db: sqlite3.Connection, rows: list[Row], settings: UploadSettings) -> None:
-    doubled = files.same_idnumber([dict(row.stored) for row in rows])
+def _check(db: sqlite3.Connection, rows: list[ImportRow], settings: UploadSettings) -> None:
+    conflicting = files.find_conflicting_idnumbers([dict(row.stored) for row in rows])
     seen: set[tuple[int, int, int]] = set()
     for row in rows:
         if row.errors:
             continue
         _check_person(db, row)
         _check_dates(row, settings)
-        _check_certification(db, row, doubled, settings)
+        _check_certification(db, row, conflicting, settings)
         if row.matched:
             identity = (*row.key, row.completed)
             row.errors = "errorskippedduplicate;" if identity in seen else ""
             seen.add(identity)
 
 
-def _check_person(db: sqlite3.Connection, row: Row) -> None:
+def _check_person(db: sqlite3.Connection, row: ImportRow) -> None:
     username = row.stored["username"]
-    found = state.find(db, "user", username=username, deleted=0)
+    matches = state.find(db, "user", username=username, deleted=0)
     if not username:
         row.errors += "blankusername;"
-    elif not found:
+    elif not matches:
         row.errors += "usernamenotfound;"
     else:
-        row.userid = found[0]["id"]
+        row.userid = matches[0]["id"]
 
 
-def _check_dates(row: Row, settings: UploadSettings) -> None:
+def _check_dates(row: ImportRow, settings: UploadSettings) -> None:
     text = row.stored["completiondate"]
-    day = files.day_of(text, settings.date_format)
+    day = files.parse_date(text, settings.date_format)
     if day:
         row.completed = files.midnight(day, settings.uploader_zone)
     else:
         row.errors += "invalidcompletiondate;" if text else "blankcompletiondate;"
-    due = files.rolled(row.stored["duedate"], settings.date_format)
+    due = files.parse_date_with_rollover(row.stored["duedate"], settings.date_format)
     row.due = files.midnight(due, settings.task_zone) if due else 0
 
 
-def _check_certification(db: sqlite3.Connection, row: Row, doubled: set[str], settings: UploadSettings) -> None:
+def _check_certification(db: sqlite3.Connection, row: ImportRow, conflicting: set[str], settings: UploadSettings) -> None:
     shortname = row.stored["certificationshortname"].strip()
     idnumber = row.stored["certificationidnumber"].strip()
-    if idnumber in doubled:
+    if idnumber in conflicting:
         row.errors += "duplicateidnumber;"
         return
-    given = {name: text for name, text in (("shortname", shortname), ("idnumber", idnumber)) if text}
-    if not given:
+    filters = {name: text for name, text in (("shortname", shortname), ("idnumber", idnumber)) if text}
+    if not filters:
         row.errors += "certificationblankrefs;"
-    found = state.find(db, "certif", **given) if given else []
-    if found:
-        row.certifid = found[0]["id"]
+    matches = state.find(db, "certif", **filters) if filters else []
+    if matches:
+        row.certifid = matches[0]["id"]
     elif not settings.create_evidence:
         row.errors += "nomatchingcertification;"
 
 
-def _plan(db: sqlite3.Connection, rows: list[Row], settings: UploadSettings, zone: str, now: int) -> Plan:
+def _plan(db: sqlite3.Connection, rows: list[ImportRow], settings: UploadSettings, zone: str, now: int) -> WritePlan:
     """Newest completion first for each person and certification; those after it are history."""
-    plan = Plan()
-    grouped: dict[Key, list[Row]] = defaultdict(list)
+    plan = WritePlan()
+    grouped: dict[Key, list[ImportRow]] = defaultdict(list)
     for row in rows:
         grouped[row.key].append(row)
     for (userid, certifid), group in grouped.items():
         newest, *others = sorted(group, key=lambda row: row.completed, reverse=True)
-        held = certs.record(db, userid, certifid)
-        terms = certs.terms(db, certifid, zone)
-        if _certifies(held, settings.action, newest.completed):
-            if held.completed and (held.state == certs.CERTIFIED or not held.sound):
-                plan.history.append(certs.history_row(userid, certifid, held, now))
-            expires, opens = recertified(terms, newest.completed, held.baseline if held.sound else 0, newest.due)
-            new = Record(certs.CERTIFIED, newest.completed, opens, expires, expires, expires)
+        current = certs.get_record(db, userid, certifid)
+        terms = certs.get_terms(db, certifid, zone)
+        if _certifies(current, settings.action, newest.completed):
+            if current.completed and (current.state == certs.CERTIFIED or not current.is_consistent):
+                plan.history.append(certs.history_row(userid, certifid, current, now))
+            expires, opens = calculate_renewal(terms, newest.completed, current.baseline if current.is_consistent else 0, newest.due)
+            new = CertificationRecord(certs.CERTIFIED, newest.completed, opens, expires, expires, expires)
             plan.records[userid, certifid] = new
         else:
             others = group
         for row in others:
-            expires, opens = recertified(terms, row.completed, 0, row.due)
-            old = Record(certs.CERTIFIED, row.completed, opens, expires, expires)
+            expires, opens = calculate_renewal(terms, row.completed, 0, row.due)
+            old = CertificationRecord(certs.CERTIFIED, row.completed, opens, expires, expires)
             plan.history.append(certs.history_row(userid, certifid, old, now))
     return plan
 
 
-def _certifies(held: Record, action: int, completed: int) -> bool:
+def _certifies(current: CertificationRecord, action: int, completed: int) -> bool:
     if action == 0:
         return False
-    if not held.dated or not held.sound:
+    if not current.has_dates or not current.is_consistent:
         return True
-    return action == 1 and completed > held.completed
+    return action == 1 and completed > current.completed
 
 
-def _write(db: sqlite3.Connection, plan: Plan, now: int) -> None:
+def _write(db: sqlite3.Connection, plan: WritePlan, now: int) -> None:
     for row in plan.history:
-        certs.forget_history(db, row)
+        certs.delete_history(db, row)
     for row in plan.history:
         state.insert(db, "certif_history", row)
     for (userid, certifid), record in plan.records.items():
         certs.put_programme(db, userid, certifid, record, now)
-        certs.event(db, now, "log", userid, certifid, "User certified during import")
+        certs.record_event(db, now, "log", userid, certifid, "User certified during import")
 
 
-def _evidence(db: sqlite3.Connection, rows: list[Row], now: int) -> None:
+def _create_evidence(db: sqlite3.Connection, rows: list[ImportRow], now: int) -> None:
     """Make an item for each row without a certification, the last row first. A row that comes again makes another."""
     for row in reversed(rows):
         if row.certifid or row.errors:
@@ -196,7 +196,7 @@ def _evidence(db: sqlite3.Connection, rows: list[Row], now: int) -> None:
         state.update(db, "cert_import", row.stored["id"], {"evidenceid": item})
 
 
-def _finish(db: sqlite3.Connection, rows: list[Row], errors: dict[int, str], now: int) -> None:
+def _finish(db: sqlite3.Connection, rows: list[ImportRow], errors: dict[int, str], now: int) -> None:
     for row in rows:
         text = errors[row.stored["id"]]
         done = {"importerrormsg": text, "importerror": int(bool(text)), "timeupdated": 0 if text else now}
@@ -204,4 +204,4 @@ def _finish(db: sqlite3.Connection, rows: list[Row], errors: dict[int, str], now
 
 
 def _alert(db: sqlite3.Connection, now: int, how: str) -> None:
-    certs.event(db, now, "alert", text=f"Certification completion import {how}")
+    certs.record_event(db, now, "alert", text=f"Certification completion import {how}")

@@ -33,7 +33,7 @@ class EmptyFileError(Exception):
     """A file of no bytes: the importer breaks off."""
 
 
-class Journal:
+class ImportLog:
     """The log table, for one element of one run."""
 
     def __init__(self, db: sqlite3.Connection, element: str, runid: int, now: int) -> None:
@@ -42,15 +42,15 @@ class Journal:
         self._runid = runid
         self._now = now
 
-    def did(self, action: str, text: str) -> None:
+    def info(self, action: str, text: str) -> None:
         """Log what was done."""
         self._add("info", action, text)
 
-    def warned(self, action: str, text: str) -> None:
+    def warning(self, action: str, text: str) -> None:
         """Log a warning."""
         self._add("warn", action, text)
 
-    def refused(self, action: str, text: str) -> None:
+    def error(self, action: str, text: str) -> None:
         """Log what was not done."""
         self._add("error", action, text)
 
@@ -61,7 +61,7 @@ class Journal:
         )
 
 
-def read(content: bytes, settings: TotaraSettings, wanted: tuple[str, ...], journal: Journal) -> Rows:
+def read(content: bytes, settings: TotaraSettings, required_columns: tuple[str, ...], journal: ImportLog) -> Rows:
     """Return the rows of a file by column. Raises InvalidFileError and EmptyFileError.
 
     Bytes outside the source's encoding are dropped silently, as are columns that are not enabled.
@@ -72,18 +72,18 @@ def read(content: bytes, settings: TotaraSettings, wanted: tuple[str, ...], jour
     lines = list(csv.reader(io.StringIO(text, newline=""), delimiter=settings.delimiter))
     header = [name.strip() for name in lines[0]] if lines else []
     for name in header:
-        if wrong := _HEADER.search(name):
+        if invalid := _HEADER.search(name):
             raise InvalidFileError(
-                f'CSV file not valid. It contains invalid characters ("{wrong[0]}"). Fields in a CSV file must be '
+                f'CSV file not valid. It contains invalid characters ("{invalid[0]}"). Fields in a CSV file must be '
                 f'separated by a selected delimiter ("{settings.delimiter}").'
             )
-    for name in wanted:
+    for name in required_columns:
         if name not in header:
             raise InvalidFileError(f'CSV file not valid, missing field "{name}"')
     rows = []
     for number, line in enumerate(lines[1:], start=1):
         if len(line) != len(header):
-            journal.refused(
+            journal.error(
                 "populatesynctablecsv",
                 f"Skipping row {number} in CSV file - {len(line)} fields found but {len(header)} fields expected. "
                 "Please check the delimiters for this row.",
@@ -93,25 +93,25 @@ def read(content: bytes, settings: TotaraSettings, wanted: tuple[str, ...], jour
     return rows
 
 
-def day(text: str, date_format: str) -> date | None:
+def parse_date(text: str, date_format: str) -> date | None:
     """Return a date as PHP reads it: 31 February is 3 March. None where the format does not fit."""
-    found = _DATES[date_format].match(text)
-    if not found:
+    match = _DATES[date_format].match(text)
+    if not match:
         return None
-    year, month, number = (int(found[part]) for part in "ymd")
+    year, month, number = (int(match[part]) for part in "ymd")
     if not 1 <= month <= 12:
         year, month = year + (month - 1) // 12, (month - 1) % 12 + 1
     return date(year, month, 1) + timedelta(days=number - 1)
 
 
-def moment(text: str, settings: TotaraSettings) -> int | None:
+def parse_timestamp(text: str, settings: TotaraSettings) -> int | None:
     """Return a date's midnight in the server's zone, or what is taken as seconds since 1970; None when neither."""
-    found = day(text, settings.date_format)
-    if found:
-        return int(datetime.combine(found, time(), ZoneInfo(settings.zone)).timestamp())
+    parsed_date = parse_date(text, settings.date_format)
+    if parsed_date:
+        return int(datetime.combine(parsed_date, time(), ZoneInfo(settings.zone)).timestamp())
     return int(text) if text.isdigit() else None
 
 
-def noon(found: date) -> str:
+def noon_timestamp(parsed_date: date) -> str:
     """Return a profile date as it is stored."""
-    return str(int(datetime.combine(found, time(12), UTC).timestamp()))
+    return str(int(datetime.combine(parsed_date, time(12), UTC).timestamp()))

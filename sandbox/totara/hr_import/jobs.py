@@ -5,7 +5,7 @@ from collections import Counter
 from typing import Any, Final
 
 from sandbox.totara import state
-from sandbox.totara.hr_import.file import Journal, Rows, moment
+from sandbox.totara.hr_import.file import ImportLog, Rows, parse_timestamp
 from sandbox.totara.state import TotaraSettings
 
 Row = dict[str, str]
@@ -24,43 +24,43 @@ class _SkippedError(Exception):
         self.why = why
 
 
-def jobs(db: sqlite3.Connection, settings: TotaraSettings, journal: Journal, rows: Rows, now: int) -> None:
+def import_jobs(db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog, rows: Rows, now: int) -> None:
     """Apply a file."""
-    waiting = [row for row in _sound(journal, rows) if not _unchanged(db, settings, row)]
-    while waiting:
-        ready = [row for row in waiting if not _manager_comes(settings, row, waiting)]
-        for row in ready or waiting:  # rows that wait for each other are refused, each for want of the other
+    pending = [row for row in _filter_valid_rows(journal, rows) if not _is_unchanged(db, settings, row)]
+    while pending:
+        ready = [row for row in pending if not _is_manager_pending(settings, row, pending)]
+        for row in ready or pending:  # rows that wait for each other are refused, each for want of the other
             try:
                 _apply(db, settings, journal, row, now)
             except _SkippedError as error:
-                journal.refused("create/update", f"{error.cause}Skipped {_named(row)}{error.why}.")
-        waiting = [row for row in waiting if row not in ready] if ready else []
+                journal.error("create/update", f"{error.cause}Skipped {_describe(row)}{error.why}.")
+        pending = [row for row in pending if row not in ready] if ready else []
 
 
-def _sound(journal: Journal, rows: Rows) -> Rows:
+def _filter_valid_rows(journal: ImportLog, rows: Rows) -> Rows:
     if any(not row["idnumber"] or not row["useridnumber"] for row in rows):
-        journal.refused(
+        journal.error(
             "checksanity",
             "Some records are missing their idnumber and/or useridnumber. These records were skipped.",
         )
         rows = [row for row in rows if row["idnumber"] and row["useridnumber"]]
     pairs = Counter((row["idnumber"], row["useridnumber"]) for row in rows)
-    good = []
+    valid = []
     for row in rows:
         if pairs[row["idnumber"], row["useridnumber"]] > 1:
-            journal.refused(
-                "checksanity", f"Multiple entries found for {_named(row)}. No updates made to this job assignment."
+            journal.error(
+                "checksanity", f"Multiple entries found for {_describe(row)}. No updates made to this job assignment."
             )
         elif len(row["idnumber"]) > 100 or len(row.get("fullname", "")) > 255:
-            journal.refused("checksanity", f"A value is too long. Skipped {_named(row)}"[:255])
+            journal.error("checksanity", f"A value is too long. Skipped {_describe(row)}"[:255])
         else:
-            good.append(row)
-    return good
+            valid.append(row)
+    return valid
 
 
-def _unchanged(db: sqlite3.Connection, settings: TotaraSettings, row: Row) -> bool:
+def _is_unchanged(db: sqlite3.Connection, settings: TotaraSettings, row: Row) -> bool:
     """Whether a row is skipped as unchanged. The job assignment's owner is not checked."""
-    modified = moment(row["timemodified"], settings)
+    modified = parse_timestamp(row["timemodified"], settings)
     return bool(
         modified
         and row.get("deleted") != "1"
@@ -68,16 +68,16 @@ def _unchanged(db: sqlite3.Connection, settings: TotaraSettings, row: Row) -> bo
     )
 
 
-def _manager_comes(settings: TotaraSettings, row: Row, waiting: Rows) -> bool:
-    wanted = (row.get("manageridnumber"), row.get(_manager_column(settings)))
-    return all(wanted) and any((one["useridnumber"], one["idnumber"]) == wanted for one in waiting if one is not row)
+def _is_manager_pending(settings: TotaraSettings, row: Row, pending: Rows) -> bool:
+    manager_key = (row.get("manageridnumber"), row.get(_manager_column(settings)))
+    return all(manager_key) and any((other["useridnumber"], other["idnumber"]) == manager_key for other in pending if other is not row)
 
 
 def _manager_column(settings: TotaraSettings) -> str:
     return MANAGER_JOB if settings.version >= 13 else OLD_MANAGER_JOB
 
 
-def _apply(db: sqlite3.Connection, settings: TotaraSettings, journal: Journal, row: Row, now: int) -> None:
+def _apply(db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog, row: Row, now: int) -> None:
     users = state.find(db, "user", idnumber=row["useridnumber"], deleted=0)
     if row.get("deleted") == "1":
         if users:
@@ -89,36 +89,36 @@ def _apply(db: sqlite3.Connection, settings: TotaraSettings, journal: Journal, r
             f"'{row['idnumber']}'."
         )
     values = _values(db, settings, journal, row)
-    values["synctimemodified"] = moment(row["timemodified"], settings) or now
-    held = state.find(db, "job", userid=users[0]["id"], idnumber=row["idnumber"])
-    if not held:
+    values["synctimemodified"] = parse_timestamp(row["timemodified"], settings) or now
+    existing = state.find(db, "job", userid=users[0]["id"], idnumber=row["idnumber"])
+    if not existing:
         values |= {"idnumber": row["idnumber"], "userid": users[0]["id"], "totarasync": 1}
         state.insert(db, "job", values)
-        journal.did("create", f"Created {_named(row)}.")
-    elif not held[0]["totarasync"]:
+        journal.info("create", f"Created {_describe(row)}.")
+    elif not existing[0]["totarasync"]:
         raise _SkippedError("", " as the HR Import setting for that job assignment is disabled")
     else:
-        state.update(db, "job", held[0]["id"], values)
-        journal.did("update", f"Updated {_named(row)}.")
+        state.update(db, "job", existing[0]["id"], values)
+        journal.info("update", f"Updated {_describe(row)}.")
 
 
-def _remove(db: sqlite3.Connection, journal: Journal, userid: int, row: Row) -> None:
+def _remove(db: sqlite3.Connection, journal: ImportLog, userid: int, row: Row) -> None:
     for job in state.find(db, "job", userid=userid, idnumber=row["idnumber"], totarasync=1):
         db.execute("update job set managerjaid = null where managerjaid = ?", (job["id"],))
         db.execute("delete from job where id = ?", (job["id"],))
-        journal.did("delete", f"Deleted {_named(row)}.")
+        journal.info("delete", f"Deleted {_describe(row)}.")
 
 
-def _values(db: sqlite3.Connection, settings: TotaraSettings, journal: Journal, row: Row) -> dict[str, Any]:
+def _values(db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog, row: Row) -> dict[str, Any]:
     values: dict[str, Any] = {"fullname": row["fullname"]} if row.get("fullname") else {}
     for column in ("startdate", "enddate"):
         if row.get(column):
-            values[column] = moment(row[column], settings)
+            values[column] = parse_timestamp(row[column], settings)
             if values[column] is None:
                 del values[column]
-                journal.warned(
+                journal.warning(
                     "updatejobassignments",
-                    f"Invalid date format for field '{column}' of {_named(row)}. "
+                    f"Invalid date format for field '{column}' of {_describe(row)}. "
                     "Values for this field will not be added/updated.",
                 )
     if values.get("startdate") and values.get("enddate") and values["startdate"] > values["enddate"]:
@@ -143,11 +143,11 @@ def _manager(db: sqlite3.Connection, settings: TotaraSettings, row: Row) -> int:
         raise _SkippedError(f"User '{manager}' does not exist and was set to be assigned as manager.")
     if not job:
         raise _SkippedError(f"Missing manager's job assignment id number for assigning manager '{manager}'.")
-    held = state.find(db, "job", userid=users[0]["id"], idnumber=job)
-    if not held:
+    existing = state.find(db, "job", userid=users[0]["id"], idnumber=job)
+    if not existing:
         raise _SkippedError(f"Job assignment '{job}' for manager '{manager}' does not exist.")
-    return int(held[0]["id"])
+    return int(existing[0]["id"])
 
 
-def _named(row: Row) -> str:
+def _describe(row: Row) -> str:
     return f"job assignment '{row['idnumber']}' for user '{row['useridnumber']}'"

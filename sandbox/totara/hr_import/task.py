@@ -10,20 +10,20 @@ from pathlib import Path
 from typing import Final
 
 from sandbox.totara.hr_import import items, jobs, users
-from sandbox.totara.hr_import.file import EmptyFileError, InvalidFileError, Journal, NoFileError, Rows, read
+from sandbox.totara.hr_import.file import EmptyFileError, InvalidFileError, ImportLog, NoFileError, Rows, read
 from sandbox.totara.state import TotaraSettings
 
-Apply = Callable[[sqlite3.Connection, TotaraSettings, Journal, Rows, int], None]
+Apply = Callable[[sqlite3.Connection, TotaraSettings, ImportLog, Rows, int], None]
 
 #: File name of each element, in the order they are imported: job assignments come last.
 ELEMENTS: Final[tuple[tuple[str, Apply], ...]] = (
-    ("org", items.organisations),
-    ("pos", items.positions),
-    ("user", users.users),
-    ("jobassignment", jobs.jobs),
+    ("org", items.import_organisations),
+    ("pos", items.import_positions),
+    ("user", users.import_users),
+    ("jobassignment", jobs.import_jobs),
 )
 
-ALWAYS: Final = {
+REQUIRED_COLUMNS: Final = {
     "org": ("idnumber", "fullname", "frameworkidnumber", "timemodified"),
     "pos": ("idnumber", "fullname", "frameworkidnumber", "timemodified"),
     "user": ("idnumber", "timemodified", "username", "firstname", "lastname", "email"),
@@ -35,27 +35,27 @@ def run(db: sqlite3.Connection, settings: TotaraSettings, files: Path, now: int)
     """Import every element once."""
     (latest,) = db.execute("select coalesce(max(runid), 0) from log").fetchone()
     for element, apply in ELEMENTS:
-        journal = Journal(db, element, latest + 1, now)
-        journal.did(f"{element}sync", "HR Import started")
+        journal = ImportLog(db, element, latest + 1, now)
+        journal.info(f"{element}sync", "HR Import started")
         try:
-            rows = _taken(settings, files, element, journal, now)
+            rows = _consume_file(settings, files, element, journal, now)
         except EmptyFileError:
             return
         except NoFileError as error:
             if element == "user":
-                journal.refused("unknown", str(error))
+                journal.error("unknown", str(error))
             else:
-                journal.warned("populatesynctablecsv", str(error))
+                journal.warning("populatesynctablecsv", str(error))
             continue
         except InvalidFileError as error:
-            journal.refused("unknown", str(error))
+            journal.error("unknown", str(error))
             continue
         if rows:
             apply(db, settings, journal, rows, now)
-        journal.did(f"{element}sync", "HR Import finished")
+        journal.info(f"{element}sync", "HR Import finished")
 
 
-def _taken(settings: TotaraSettings, files: Path, element: str, journal: Journal, now: int) -> Rows:
+def _consume_file(settings: TotaraSettings, files: Path, element: str, journal: ImportLog, now: int) -> Rows:
     """Read a file and move it away."""
     path = files / "csv" / "ready" / f"{element}.csv"
     if not path.exists():
@@ -66,7 +66,7 @@ def _taken(settings: TotaraSettings, files: Path, element: str, journal: Journal
     store = files / "csv" / "store"
     store.mkdir(parents=True, exist_ok=True)
     path.rename(store / f"{now}.{element}.csv")
-    wanted = ALWAYS[element] + settings.import_columns.get(element, ())
+    required = REQUIRED_COLUMNS[element] + settings.import_columns.get(element, ())
     if not settings.all_records and element in ("user", "jobassignment"):
-        wanted += ("deleted",)
-    return read(content, settings, wanted, journal)
+        required += ("deleted",)
+    return read(content, settings, required, journal)

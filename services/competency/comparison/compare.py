@@ -14,12 +14,12 @@ from services.competency.meaning.learning import Element
 
 Kind = Literal["missing", "other_day", "other_expiry"]
 
-NOT_LOADED: Final = frozenset({"B209"})
+NOT_LOADED_CODES: Final = frozenset({"B209"})
 """Warning codes with which ESR confirms a record but does not change its data."""
 
 
 @dataclass(frozen=True, slots=True)
-class Confirmed:
+class ConfirmedCompletion:
     """A completion that ESR confirmed. Dates are ISO; an empty ``expires_on`` means ESR calculates it."""
 
     person_id: str
@@ -33,7 +33,7 @@ class Confirmed:
 
 
 @dataclass(frozen=True, slots=True)
-class Shown:
+class ElementInFile:
     """An element and the number of the newest file that contains it."""
 
     file_no: int
@@ -44,36 +44,36 @@ class Shown:
 class Difference:
     """A mismatch with the full file. ``held`` describes the file's record, using only IDs and dates."""
 
-    confirmed: Confirmed
+    confirmed: ConfirmedCompletion
     kind: Kind
     held: str = ""
 
 
-def compare(confirmed: Sequence[Confirmed], shown: Iterable[Shown], file_no: int) -> list[Difference]:
+def compare(confirmed: Sequence[ConfirmedCompletion], shown: Iterable[ElementInFile], file_no: int) -> list[Difference]:
     """Return one person's confirmed completions that are missing or different in full file ``file_no``.
 
     An element last seen in an older file counts as missing.
     """
-    held = [one.element for one in shown if one.file_no >= file_no and one.element.achieved]
-    found = (_difference(one, held) for one in confirmed)
-    return [one for one in found if one is not None]
+    elements = [entry.element for entry in shown if entry.file_no >= file_no and entry.element.achieved]
+    differences = (_find_difference(completion, elements) for completion in confirmed)
+    return [difference for difference in differences if difference is not None]
 
 
-def _difference(said: Confirmed, held: Sequence[Element]) -> Difference | None:
-    same = [one for one in held if one.competency_element_id == said.element_id]
-    same = same or [
-        one for one in held if (one.competence_id, _day(one.date_from)) == (said.competence_id, said.achieved_on)
+def _find_difference(completion: ConfirmedCompletion, elements: Sequence[Element]) -> Difference | None:
+    matches = [candidate for candidate in elements if candidate.competency_element_id == completion.element_id]
+    matches = matches or [
+        candidate for candidate in elements if (candidate.competence_id, _format_date(candidate.date_from)) == (completion.competence_id, completion.achieved_on)
     ]
-    if not same:
-        return Difference(said, "missing")
-    element = min(same, key=lambda one: (_day(one.date_to) != said.expires_on, one.competency_element_id))
-    told = f"element {element.competency_element_id}, {_day(element.date_from)} to {_day(element.date_to) or 'no end'}"
-    if _day(element.date_from) != said.achieved_on:
-        return Difference(said, "other_day", told)
-    if said.expires_on and _day(element.date_to) != said.expires_on:
-        return Difference(said, "other_expiry", told)
+    if not matches:
+        return Difference(completion, "missing")
+    element = min(matches, key=lambda candidate: (_format_date(candidate.date_to) != completion.expires_on, candidate.competency_element_id))
+    description = f"element {element.competency_element_id}, {_format_date(element.date_from)} to {_format_date(element.date_to) or 'no end'}"
+    if _format_date(element.date_from) != completion.achieved_on:
+        return Difference(completion, "other_day", description)
+    if completion.expires_on and _format_date(element.date_to) != completion.expires_on:
+        return Difference(completion, "other_expiry", description)
     return None
 
 
-def _day(day: date | None) -> str:
+def _format_date(day: date | None) -> str:
     return day.isoformat() if day else ""

@@ -10,107 +10,107 @@ from sqlalchemy import exists, func, select, text, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.comparison.compare import NOT_LOADED, Confirmed, Difference
+from services.competency.comparison.compare import NOT_LOADED_CODES, ConfirmedCompletion, Difference
 from services.competency.schema import COMPARISONS, DIFFERENCES, GATES
 
 
 @dataclass(frozen=True, slots=True)
-class Due:
+class PendingComparison:
     """A full file waiting to be compared. ``snapshot_at`` is the time up to which it reflects ESR."""
 
     vpd: str
     file: str
     file_no: int
-    shows: datetime
+    snapshot_at: datetime
 
 
-async def queue(connection: AsyncConnection, files: Sequence[Due]) -> None:
+async def enqueue(connection: AsyncConnection, files: Sequence[PendingComparison]) -> None:
     """Queue full files for comparison, ignoring any already queued."""
-    for one in files:
-        row = insert(COMPARISONS).values(vpd=one.vpd, file_no=one.file_no, file=one.file, shows=one.shows)
+    for pending in files:
+        row = insert(COMPARISONS).values(vpd=pending.vpd, file_no=pending.file_no, file=pending.file, shows=pending.snapshot_at)
         await connection.execute(row.on_conflict_do_nothing())
 
 
-async def take(connection: AsyncConnection) -> Due | None:
+async def claim_next(connection: AsyncConnection) -> PendingComparison | None:
     """Lock and return the oldest ready full file that no other replica has claimed, or None."""
-    gate = (GATES.c.vpd == COMPARISONS.c.vpd) & (GATES.c.stream == "feed") & (GATES.c.upto >= COMPARISONS.c.file_no)
-    query = select(COMPARISONS).where(COMPARISONS.c.compared_at.is_(None), exists().where(gate))
+    barrier_open = (GATES.c.vpd == COMPARISONS.c.vpd) & (GATES.c.stream == "feed") & (GATES.c.upto >= COMPARISONS.c.file_no)
+    query = select(COMPARISONS).where(COMPARISONS.c.compared_at.is_(None), exists().where(barrier_open))
     query = query.order_by(COMPARISONS.c.vpd, COMPARISONS.c.file_no).limit(1).with_for_update(skip_locked=True)
     row = (await connection.execute(query)).first()
-    return Due(row.vpd, row.file, row.file_no, row.shows) if row else None
+    return PendingComparison(row.vpd, row.file, row.file_no, row.shows) if row else None
 
 
 @dataclass(frozen=True, slots=True)
-class Page:
+class ConfirmedPage:
     """A page of confirmed completions by person. ``last`` is the cursor, or None when there are no more."""
 
-    confirmed: dict[str, list[Confirmed]]
+    confirmed: dict[str, list[ConfirmedCompletion]]
     last: str | None
 
 
-async def confirmed(connection: AsyncConnection, due: Due, after: str, people: int) -> Page:
+async def load_confirmed(connection: AsyncConnection, pending: PendingComparison, after: str, people: int) -> ConfirmedPage:
     """Return the completions confirmed before the file was created, for the next ``people`` after a person ID.
 
     The last item loaded for each completion counts, unless it has since been withdrawn.
     """
-    said = {"vpd": due.vpd, "shows": due.shows, "after": after, "people": people, "not_loaded": sorted(NOT_LOADED)}
-    found: dict[str, list[Confirmed]] = defaultdict(list)
-    for row in await connection.execute(_CONFIRMED, said):
-        found[row.person_id].append(
-            Confirmed(
+    params = {"vpd": pending.vpd, "shows": pending.snapshot_at, "after": after, "people": people, "not_loaded": sorted(NOT_LOADED_CODES)}
+    by_person: dict[str, list[ConfirmedCompletion]] = defaultdict(list)
+    for row in await connection.execute(_CONFIRMED, params):
+        by_person[row.person_id].append(
+            ConfirmedCompletion(
                 row.person_id, row.key, row.reference, row.competence_id, row.achieved_on, row.expires_on,
                 row.esr_record_id,
             )
         )  # fmt: skip
-    looked = {name: said[name] for name in ("vpd", "after", "people")}
-    return Page(found, await connection.scalar(_LAST, looked))
+    page_params = {name: params[name] for name in ("vpd", "after", "people")}
+    return ConfirmedPage(by_person, await connection.scalar(_LAST, page_params))
 
 
-async def finish(
-    connection: AsyncConnection, due: Due, compared: int, found: Sequence[Difference], moment: datetime
+async def save_result(
+    connection: AsyncConnection, pending: PendingComparison, compared: int, differences: Sequence[Difference], now: datetime
 ) -> None:
     """Store the result of a comparison."""
-    for start in range(0, len(found), 1000):
+    for start in range(0, len(differences), 1000):
         await connection.execute(
             insert(DIFFERENCES),
             [
                 {
-                    "vpd": due.vpd,
-                    "file_no": due.file_no,
-                    "person_id": one.confirmed.person_id,
-                    "key": one.confirmed.key,
-                    "reference": one.confirmed.reference,
-                    "competence_id": one.confirmed.competence_id,
-                    "achieved_on": one.confirmed.achieved_on,
-                    "expires_on": one.confirmed.expires_on,
-                    "difference": one.kind,
-                    "held": one.held,
+                    "vpd": pending.vpd,
+                    "file_no": pending.file_no,
+                    "person_id": difference.confirmed.person_id,
+                    "key": difference.confirmed.key,
+                    "reference": difference.confirmed.reference,
+                    "competence_id": difference.confirmed.competence_id,
+                    "achieved_on": difference.confirmed.achieved_on,
+                    "expires_on": difference.confirmed.expires_on,
+                    "difference": difference.kind,
+                    "held": difference.held,
                 }
-                for one in found[start : start + 1000]
+                for difference in differences[start : start + 1000]
             ],
         )
-    done = update(COMPARISONS).where(COMPARISONS.c.vpd == due.vpd, COMPARISONS.c.file_no == due.file_no)
-    await connection.execute(done.values(compared=compared, differences=len(found), compared_at=moment))
+    statement = update(COMPARISONS).where(COMPARISONS.c.vpd == pending.vpd, COMPARISONS.c.file_no == pending.file_no)
+    await connection.execute(statement.values(compared=compared, differences=len(differences), compared_at=now))
 
 
-async def listing(connection: AsyncConnection, vpd: str, limit: int) -> dict[str, Any]:
+async def latest_comparison(connection: AsyncConnection, vpd: str, limit: int) -> dict[str, Any]:
     """Return a trust's latest comparison: totals, counts by kind and the first differences."""
     query = select(COMPARISONS).where(COMPARISONS.c.vpd == vpd, COMPARISONS.c.compared_at.is_not(None))
     last = (await connection.execute(query.order_by(COMPARISONS.c.file_no.desc()).limit(1))).first()
     if last is None:
         return {"file": "", "shows": "", "compared": 0, "equal": 0, "differences": {}, "list": []}
-    mine = (DIFFERENCES.c.vpd == vpd) & (DIFFERENCES.c.file_no == last.file_no)
-    kinds = select(DIFFERENCES.c.difference, func.count().label("number")).where(mine)
+    condition = (DIFFERENCES.c.vpd == vpd) & (DIFFERENCES.c.file_no == last.file_no)
+    kinds = select(DIFFERENCES.c.difference, func.count().label("number")).where(condition)
     counts = await connection.execute(kinds.group_by(DIFFERENCES.c.difference).order_by(DIFFERENCES.c.difference))
-    rows = await connection.execute(select(DIFFERENCES).where(mine).order_by(DIFFERENCES.c.reference).limit(limit))
-    shown = ("person_id", "key", "reference", "competence_id", "achieved_on", "expires_on", "difference", "held")
+    rows = await connection.execute(select(DIFFERENCES).where(condition).order_by(DIFFERENCES.c.reference).limit(limit))
+    columns = ("person_id", "key", "reference", "competence_id", "achieved_on", "expires_on", "difference", "held")
     return {
         "file": last.file,
         "shows": last.shows.isoformat(),
         "compared": last.compared,
         "equal": last.compared - last.differences,
         "differences": {row.difference: row.number for row in counts},
-        "list": [{name: row._mapping[name] for name in shown} for row in rows],  # noqa: SLF001 - a row's public view
+        "list": [{name: row._mapping[name] for name in columns} for row in rows],  # noqa: SLF001 - a row's public view
     }
 
 

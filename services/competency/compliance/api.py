@@ -7,53 +7,53 @@ from fastapi import APIRouter, Header, HTTPException
 from fastapi.responses import Response
 
 from services.competency.compliance import figures
-from services.competency.compliance.figures import Asked
-from services.competency.compliance.sheets import MEDIA, Format, written_as
-from services.competency.compliance.trend import trend
-from shared.choices import MOST_PEOPLE
+from services.competency.compliance.figures import ComplianceScope
+from services.competency.compliance.sheets import MEDIA_TYPES, Format, export_report
+from services.competency.compliance.trend import compute_trend
+from shared.choices import MAX_COMPLIANCE_ROWS
 from shared.clock import Clock
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
 from shared.contracts import compliance as contract
-from shared.db.engine import Reader
+from shared.db.engine import TrustReader
 from shared.json_types import Json
 from shared.service.routing import Vpd, handle
 
 Accept = Annotated[str, Header(description="application/json, text/csv, or XLSX.")]
 
-JSON_ROWS: Final = 1000
+DEFAULT_JSON_ROWS: Final = 1000
 
 
-_SPREADSHEETS: Final[dict[int, Json]] = {200: {"content": {MEDIA["csv"]: {}, MEDIA["xlsx"]: {}}}}
+_SPREADSHEETS: Final[dict[int, Json]] = {200: {"content": {MEDIA_TYPES["csv"]: {}, MEDIA_TYPES["xlsx"]: {}}}}
 
 
-def add_compliance_routes(router: APIRouter, reader: Reader, config: BridgeConfig, clock: Clock) -> None:
+def add_compliance_routes(router: APIRouter, reader: TrustReader, config: BridgeConfig, clock: Clock) -> None:
     """Add the routes."""
 
-    def to_filter(query: contract.ComplianceFilter) -> Asked:
-        return Asked(query.day or clock.today(), query.organisation, query.staff_group, query.subject)
+    def to_filter(query: contract.ComplianceFilter) -> ComplianceScope:
+        return ComplianceScope(query.day or clock.today(), query.organisation, query.staff_group, query.subject)
 
     @handle(router, contract.GET_STATISTICS, responses=_SPREADSHEETS)
     async def get_statistics(vpd: Vpd, query: contract.StatisticsQuery, accept: Accept = "") -> Json | Response:
         """Count the requirements that are met, expire soon, have expired or were never met, in total and by group."""
         filters, file_format = to_filter(query), query.format or _choose_format(accept)
         async with reader.trust(vpd) as connection:
-            report = await figures.figures(connection, vpd, _settings(config, vpd), filters, query.by)
+            report = await figures.compute_statistics(connection, vpd, _settings(config, vpd), filters, query.by)
         return await _render(report, file_format, f"compliance-{vpd}-{query.by}-{filters.day}")
 
     @handle(router, contract.GET_TREND)
     async def get_trend(vpd: Vpd, query: contract.TrendQuery) -> Json:
         """Show the share of valid requirements by month for today's staff, and a forecast with no further training."""
         async with reader.trust(vpd) as connection:
-            return await trend(connection, vpd, _settings(config, vpd), to_filter(query), query.months)
+            return await compute_trend(connection, vpd, _settings(config, vpd), to_filter(query), query.months)
 
     @handle(router, contract.LIST_PEOPLE, responses=_SPREADSHEETS)
     async def list_people(vpd: Vpd, query: contract.PeopleQuery, accept: Accept = "") -> Json | Response:
         """List a row for each person and requirement with a status. Names need ``reveal``."""
         filters, file_format = to_filter(query), query.format or _choose_format(accept)
-        limit = query.limit or (JSON_ROWS if file_format == "json" else MOST_PEOPLE)
+        limit = query.limit or (DEFAULT_JSON_ROWS if file_format == "json" else MAX_COMPLIANCE_ROWS)
         async with reader.trust(vpd) as connection:
-            report = await figures.people(
+            report = await figures.list_people(
                 connection, vpd, _settings(config, vpd), filters, query.status, reveal=query.reveal, limit=limit
             )
         return await _render(report, file_format, f"compliance-{vpd}-{query.status}-{filters.day}")
@@ -66,17 +66,17 @@ def _settings(config: BridgeConfig, vpd: str) -> ComplianceSettings:
 
 def _choose_format(accept: str) -> Format:
     """Return the first supported format in the Accept header: JSON for a wildcard, 406 if none is supported."""
-    named = [one.partition(";")[0].strip().lower() for one in accept.split(",") if one.strip()]
-    for one in named:
-        for form, media in MEDIA.items():
-            if one == media:
-                return form
-        if one in ("*/*", "application/*"):
+    accepted = [media_type.partition(";")[0].strip().lower() for media_type in accept.split(",") if media_type.strip()]
+    for media_type in accepted:
+        for file_format, media in MEDIA_TYPES.items():
+            if media_type == media:
+                return file_format
+        if media_type in ("*/*", "application/*"):
             return "json"
-        if one == "text/*":
+        if media_type == "text/*":
             return "csv"
-    if named:
-        raise HTTPException(406, f"there are {', '.join(MEDIA.values())}")
+    if accepted:
+        raise HTTPException(406, f"there are {', '.join(MEDIA_TYPES.values())}")
     return "json"
 
 
@@ -84,6 +84,6 @@ async def _render(report: Json, file_format: Format, name: str) -> Json | Respon
     """Return the report in a format. A whole trust's spreadsheet takes seconds, so it is written in a thread."""
     if file_format == "json":
         return report
-    content = await asyncio.to_thread(written_as, report, file_format)
+    content = await asyncio.to_thread(export_report, report, file_format)
     headers = {"Content-Disposition": f'attachment; filename="{name}.{file_format}"'}
-    return Response(content, media_type=MEDIA[file_format], headers=headers)
+    return Response(content, media_type=MEDIA_TYPES[file_format], headers=headers)

@@ -11,13 +11,13 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency import store as competency
 from services.competency.compliance import store
 from services.competency.compliance.requirements import Requirements
-from services.competency.compliance.status import CHOICES, STATUSES
-from shared.choices import MOST_PEOPLE, ComplianceBy, ComplianceStatus
+from services.competency.compliance.status import STATUS_FILTERS, STATUSES
+from shared.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
 from shared.config.compliance import ComplianceSettings
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
+class ComplianceScope:
     """The date, people and requirements to report on. None matches all; empty matches those with no value."""
 
     day: date
@@ -28,8 +28,8 @@ class Asked:
     """A subject of the CSTF (its key), or a competence by name."""
 
 
-async def figures(
-    connection: AsyncConnection, vpd: str, settings: ComplianceSettings, asked: Asked, by: ComplianceBy
+async def compute_statistics(
+    connection: AsyncConnection, vpd: str, settings: ComplianceSettings, scope: ComplianceScope, by: ComplianceGrouping
 ) -> dict[str, Any]:
     """Count requirements by status, for the whole trust and for each organisation, staff group or subject.
 
@@ -37,84 +37,84 @@ async def figures(
     ``lacking_people`` (with one expired or never achieved), ``required`` (the sum of the statuses), ``valid`` (all
     statuses except expired and never), ``percent`` (valid out of required) and each status.
     """
-    said, titles = await question(connection, vpd, settings, asked)
+    params, titles = await prepare_query(connection, vpd, settings, scope)
     rows: list[dict[str, Any]] = []
     total: dict[str, Any] = {}
-    for found in (await connection.execute(_FIGURES[by], said)).mappings():
-        row = _row(dict(found), titles)
+    for record in (await connection.execute(_STATISTICS[by], params)).mappings():
+        row = _statistics_row(dict(record), titles)
         if row.pop("whole"):
             total = row
         elif by != "trust":
             rows.append(row)
     rows.sort(key=lambda row: (row["name"].casefold(), row["key"]))
-    return {"day": asked.day.isoformat(), "by": by, "rows": rows, "total": total}
+    return {"day": scope.day.isoformat(), "by": by, "rows": rows, "total": total}
 
 
-async def people(
+async def list_people(
     connection: AsyncConnection,
     vpd: str,
     settings: ComplianceSettings,
-    asked: Asked,
+    scope: ComplianceScope,
     status: ComplianceStatus,
     *,
     reveal: bool = False,
-    limit: int = MOST_PEOPLE,
+    limit: int = MAX_COMPLIANCE_ROWS,
 ) -> dict[str, Any]:
     """List a row for each person and requirement with a status, earliest expiry first.
 
     Keys: ``day``, ``status``, ``total`` (all matches) and ``rows`` (up to ``limit``). Names need ``reveal``.
     ``expires_on`` is None if the competence does not expire or was never achieved.
     """
-    said, titles = await question(connection, vpd, settings, asked)
-    said |= {"statuses": list(CHOICES[status]), "most": limit}
-    found = [dict(row) for row in (await connection.execute(_PEOPLE, said)).mappings()]
-    total = found[0]["total"] if found else 0
+    params, titles = await prepare_query(connection, vpd, settings, scope)
+    params |= {"statuses": list(STATUS_FILTERS[status]), "most": limit}
+    records = [dict(row) for row in (await connection.execute(_PEOPLE, params)).mappings()]
+    total = records[0]["total"] if records else 0
     return {
-        "day": asked.day.isoformat(),
+        "day": scope.day.isoformat(),
         "status": status,
         "total": total,
-        "rows": [_entry(row, titles, reveal=reveal) for row in found],
+        "rows": [_person_row(row, titles, reveal=reveal) for row in records],
     }
 
 
-async def question(
-    connection: AsyncConnection, vpd: str, settings: ComplianceSettings, asked: Asked
+async def prepare_query(
+    connection: AsyncConnection, vpd: str, settings: ComplianceSettings, scope: ComplianceScope
 ) -> tuple[dict[str, Any], dict[str, str]]:
     """Return the SQL parameters, and the titles of subjects and of requirements by number."""
-    await connection.execute(_PLAN)
-    definitions = await competency.definitions(connection, vpd)
-    required = await store.required_by_esr(connection, vpd)
-    wanted = Requirements(settings, required, definitions, asked.day)
-    numbers = {target: number for number, target in enumerate(wanted.targets)}
-    met, implied = wanted.met_by(), wanted.implied()
+    await connection.execute(_DISABLE_NESTED_LOOPS)
+    definitions = await competency.load_definitions(connection, vpd)
+    required = await store.load_esr_requirements(connection, vpd)
+    requirements = Requirements(settings, required, definitions, scope.day)
+    numbers = {target: number for number, target in enumerate(requirements.targets)}
+    met, implied = requirements.met_by(), requirements.implied()
     titles = {str(number): target.title for target, number in numbers.items()}
-    said = {
+    params = {
         "vpd": vpd,
-        "day": asked.day,
-        "organisation": asked.organisation,
-        "staff_group": asked.staff_group,
-        "subject": asked.subject,
-        "trait": [one.trait for one in wanted.needs],
-        "needed": [numbers[one.target] for one in wanted.needs],
-        "by_esr": [one.by_esr for one in wanted.needs],
+        "day": scope.day,
+        "organisation": scope.organisation,
+        "staff_group": scope.staff_group,
+        "subject": scope.subject,
+        "trait": [need.trait for need in requirements.needs],
+        "needed": [numbers[need.target] for need in requirements.needs],
+        "by_esr": [need.by_esr for need in requirements.needs],
         "target": [numbers[target] for target, _ in met],
         "competence": [competence for _, competence in met],
-        "general": [numbers[one] for one, _ in implied],
-        "special": [numbers[other] for _, other in implied],
+        "general": [numbers[general] for general, _ in implied],
+        "special": [numbers[specific] for _, specific in implied],
         "number": list(numbers.values()),
         "of_subject": [target.subject for target in numbers],
     }
-    return said, titles | {target.subject: target.subject_title for target in numbers}
+    return params, titles | {target.subject: target.subject_title for target in numbers}
 
 
-def _row(row: dict[str, Any], titles: Mapping[str, str]) -> dict[str, Any]:
-    row["valid"] = sum(row[one] for one in CHOICES["valid"])
+def _statistics_row(row: dict[str, Any], titles: Mapping[str, str]) -> dict[str, Any]:
+    row["valid"] = sum(row[status_name] for status_name in STATUS_FILTERS["valid"])
     row["percent"] = round(100 * row["valid"] / row["required"], 1) if row["required"] else 100.0
     row["name"] = row["name"] or titles.get(row["key"], row["key"])
     return row
 
 
-def _entry(row: dict[str, Any], titles: Mapping[str, str], *, reveal: bool) -> dict[str, Any]:
+def _person_row(row: dict[str, Any], titles: Mapping[str, str], *, reveal: bool) -> dict[str, Any]:
     del row["total"]
     name = row.pop("person_name")
     row["requirement"] = titles[str(row.pop("target"))]
@@ -122,10 +122,10 @@ def _entry(row: dict[str, Any], titles: Mapping[str, str], *, reveal: bool) -> d
     return {"person_id": row.pop("person_id"), **({"name": name} if reveal else {}), **row}
 
 
-_PLAN: Final = text("SET LOCAL enable_nestloop = off")
+_DISABLE_NESTED_LOOPS: Final = text("SET LOCAL enable_nestloop = off")
 """Applies to the transaction. The planner underestimates rows and would scan all staff for each requirement."""
 
-NEEDED: Final = """
+REQUIREMENTS_SQL: Final = """
 WITH n AS (
     SELECT * FROM unnest(CAST(:trait AS text[]), CAST(:needed AS int[]), CAST(:by_esr AS boolean[]))
         AS n(trait, target, by_esr)
@@ -148,14 +148,14 @@ WITH n AS (
 )"""
 """Who needs what (``needed``, a row for each human and target), who they are, and what meets it (``met``)."""
 
-CHOSEN: Final = """
+FILTER_SQL: Final = """
     (CAST(:organisation AS text) IS NULL OR who.organisation_id = :organisation)
     AND (CAST(:staff_group AS text) IS NULL OR who.staff_group = :staff_group)
     AND (CAST(:subject AS text) IS NULL OR targets.subject = :subject)
 """
 
-_STANDING: Final = f"""
-{NEEDED}, held AS (
+_STATUS_SQL: Final = f"""
+{REQUIREMENTS_SQL}, held AS (
     SELECT s.human, met.target, max(coalesce(h.expires_on, 'infinity')) AS until
     FROM competency.holdings h JOIN competency.staff s ON (s.vpd, s.person_id) = (h.vpd, h.person_id)
     JOIN met USING (competence_id) WHERE h.vpd = :vpd AND h.achieved_on <= CAST(:day AS date) GROUP BY 1, 2
@@ -167,22 +167,22 @@ _STANDING: Final = f"""
             WHEN held.until <= CAST(:day AS date) + 60 THEN 'due_60'
             WHEN held.until <= CAST(:day AS date) + 90 THEN 'due_90' ELSE 'compliant' END AS status
     FROM needed JOIN who USING (human) JOIN targets USING (target) LEFT JOIN held USING (human, target)
-    WHERE {CHOSEN}
+    WHERE {FILTER_SQL}
 )
 """  # noqa: S608 - made of constants
 
-_COUNTS: Final = ", ".join(f"count(*) FILTER (WHERE status = '{one}') AS {one}" for one in STATUSES)
+_COUNTS: Final = ", ".join(f"count(*) FILTER (WHERE status = '{status_name}') AS {status_name}" for status_name in STATUSES)
 
-_GROUPS: Final[dict[ComplianceBy, tuple[str, str]]] = {
+_GROUPS: Final[dict[ComplianceGrouping, tuple[str, str]]] = {
     "trust": ("CAST('' AS text)", "''"),
     "organisation": ("organisation_id", "max(organisation_name)"),
     "staff-group": ("staff_group", "''"),
     "subject": ("subject", "''"),
 }
 
-_FIGURES: Final = {
+_STATISTICS: Final = {
     by: text(f"""
-{_STANDING}
+{_STATUS_SQL}
 SELECT coalesce(key, '') AS key, coalesce(CASE WHEN grouping(key) = 0 THEN {name} END, '') AS name,
     count(DISTINCT human) AS people,
     count(DISTINCT human) FILTER (WHERE status IN ('expired', 'never')) AS lacking_people,
@@ -194,7 +194,7 @@ GROUP BY GROUPING SETS ((key), ())
 }
 
 _PEOPLE: Final = text(f"""
-{_STANDING}
+{_STATUS_SQL}
 SELECT person_id, person_name, employee_number, organisation_id, organisation_name AS organisation, staff_group,
     position_name AS position, subject, target, status,
     CASE WHEN until < 'infinity' THEN until END AS expires_on, count(*) OVER () AS total

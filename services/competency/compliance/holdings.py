@@ -32,74 +32,74 @@ class Holding(msgspec.Struct, frozen=True, order=True, gc=False):
     expires_on: date | None
 
 
-def held_by(facts: Iterable[Fact], catalogue: Catalogue, decided: Mapping[tuple[str, str], Decision]) -> list[Holding]:
+def compute_holdings(facts: Iterable[Fact], catalogue: Catalogue, decided: Mapping[tuple[str, str], Decision]) -> list[Holding]:
     """Return a person's holdings in order, one for each competence and date that can count.
 
     ``facts`` are the person's live facts and ``decided`` is the result of ``decide`` for them.
     """
-    found: dict[tuple[str, date], set[date | None]] = defaultdict(set)
-    for one in (*_in_esr(decided.values(), catalogue), *_in_lms(facts, catalogue)):
-        found[one.competence_id, one.achieved_on].add(one.expires_on)
-    records = (Holding(competence, day, _of_same(said)) for (competence, day), said in found.items())
-    return _without_useless(sorted(records, key=lambda one: (one.competence_id, one.achieved_on)))
+    expiries: dict[tuple[str, date], set[date | None]] = defaultdict(set)
+    for holding in (*_esr_holdings(decided.values(), catalogue), *_lms_holdings(facts, catalogue)):
+        expiries[holding.competence_id, holding.achieved_on].add(holding.expires_on)
+    records = (Holding(competence, day, _latest_expiry(dates)) for (competence, day), dates in expiries.items())
+    return _drop_redundant(sorted(records, key=lambda holding: (holding.competence_id, holding.achieved_on)))
 
 
-def _in_esr(decisions: Iterable[Decision], catalogue: Catalogue) -> Iterator[Holding]:
-    for one in decisions:
-        if one.source == "esr" and one.achieved_on and one.why not in ("not_accepted", "taken_back"):
-            day = date.fromisoformat(one.achieved_on)
-            if one.expires_on:
-                yield Holding(one.competence_id, day, date.fromisoformat(one.expires_on))
-            elif _lasts(one, day, catalogue):
-                yield Holding(one.competence_id, day, None)
+def _esr_holdings(decisions: Iterable[Decision], catalogue: Catalogue) -> Iterator[Holding]:
+    for decision in decisions:
+        if decision.source == "esr" and decision.achieved_on and decision.why not in ("not_accepted", "taken_back"):
+            day = date.fromisoformat(decision.achieved_on)
+            if decision.expires_on:
+                yield Holding(decision.competence_id, day, date.fromisoformat(decision.expires_on))
+            elif _never_expires(decision, day, catalogue):
+                yield Holding(decision.competence_id, day, None)
 
 
-def _lasts(one: Decision, day: date, catalogue: Catalogue) -> bool:
+def _never_expires(decision: Decision, day: date, catalogue: Catalogue) -> bool:
     """Whether a record without an expiry really never expires, rather than having an unreadable period."""
-    definition = catalogue.find(one.competence_id, one.competence_name)
+    definition = catalogue.find(decision.competence_id, decision.competence_name)
     return definition is None or catalogue.esr_expiry(definition, day).known
 
 
-def _in_lms(facts: Iterable[Fact], catalogue: Catalogue) -> Iterator[Holding]:
-    completions = [one for one in map(_completion, facts) if one is not None]
-    taken_back = {one.key for one in completions if one.withdrawn}
+def _lms_holdings(facts: Iterable[Fact], catalogue: Catalogue) -> Iterator[Holding]:
+    completions = [candidate for candidate in map(_parse_completion, facts) if candidate is not None]
+    withdrawn_keys = {candidate.key for candidate in completions if candidate.withdrawn}
     for completion in completions:
-        if completion.key in taken_back or not completion.has_day:
+        if completion.key in withdrawn_keys or not completion.has_day:
             continue
         certification, day = completion.certification_idnumber, completion.day
-        for row in catalogue.said.mappings:
-            definition = catalogue.defined(row)
+        for row in catalogue.mapping_set.mappings:
+            definition = catalogue.definition_for(row)
             if definition and row.certification == certification and row.to_esr and row.covers(day):
                 expiry = catalogue.expiry(row, definition, day, completion.expires_on)
                 if expiry.known:
                     yield Holding(definition.competence_id, day, expiry.day)
 
 
-def _completion(fact: Fact) -> Completion | None:
+def _parse_completion(fact: Fact) -> Completion | None:
     if fact.entity == "completion":
         return msgspec.convert(fact.data, Completion)
     if fact.entity != "certification":
         return None
     row = msgspec.convert(fact.data, ReportRow)
-    lost = row.status in ("assigned", "expired") and row.expires_on is None
-    return None if lost else row.completion
+    dates_missing = row.status in ("assigned", "expired") and row.expires_on is None
+    return None if dates_missing else row.completion
 
 
-def _of_same(said: Iterable[date | None]) -> date | None:
-    return max([one for one in said if one is not None], default=None)
+def _latest_expiry(expiries: Iterable[date | None]) -> date | None:
+    return max([expiry for expiry in expiries if expiry is not None], default=None)
 
 
-def _without_useless(ordered: Iterable[Holding]) -> list[Holding]:
+def _drop_redundant(ordered: Iterable[Holding]) -> list[Holding]:
     """Leave out records that an earlier one of the same competence outlasts."""
     kept: list[Holding] = []
-    for one in ordered:
-        last = kept[-1] if kept and kept[-1].competence_id == one.competence_id else None
-        if last is None or _outlasts(one, last):
-            kept.append(one)
+    for holding in ordered:
+        last = kept[-1] if kept and kept[-1].competence_id == holding.competence_id else None
+        if last is None or _outlasts(holding, last):
+            kept.append(holding)
     return kept
 
 
-def _outlasts(one: Holding, other: Holding) -> bool:
+def _outlasts(holding: Holding, other: Holding) -> bool:
     if other.expires_on is None:
         return False
-    return one.expires_on is None or one.expires_on > other.expires_on
+    return holding.expires_on is None or holding.expires_on > other.expires_on

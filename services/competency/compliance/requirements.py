@@ -11,13 +11,13 @@ from typing import Final
 
 import msgspec
 
-from services.competency.compliance.staff import EVERYONE, trait
-from services.competency.compliance.targets import Target, meets
+from services.competency.compliance.staff import EVERYONE, make_trait
+from services.competency.compliance.targets import Target, meets_target
 from services.competency.meaning.catalogue import Definition
 from shared.config.compliance import ComplianceRule, ComplianceSettings
-from shared.cstf import SUBJECTS, CoreSkill, subject_of
+from shared.cstf import SUBJECTS, CoreSkill, parse_core_skill
 
-_NO: Final = ("N", "NO")
+_FALSE_FLAGS: Final = ("N", "NO")
 
 
 class EsrRequirement(msgspec.Struct, frozen=True, kw_only=True):
@@ -33,12 +33,12 @@ class EsrRequirement(msgspec.Struct, frozen=True, kw_only=True):
     date_to: date | None = None
     essential_flag: str = ""
 
-    def runs(self, day: date) -> bool:
+    def is_active_on(self, day: date) -> bool:
         """Whether the requirement applies on ``day``. Both end dates are inclusive."""
         return (self.date_from is None or self.date_from <= day) and (self.date_to is None or day <= self.date_to)
 
     @property
-    def of_whom(self) -> str:
+    def audience_trait(self) -> str:
         """The most specific trait that the requirement names.
 
         Empty for a job, because no record links people to jobs. A requirement that names nobody applies to everyone
@@ -50,12 +50,12 @@ class EsrRequirement(msgspec.Struct, frozen=True, kw_only=True):
             ("organisation", self.organisation_id),
         ):
             if value:
-                return trait(kind, value)
+                return make_trait(kind, value)
         return "" if self.job_id else EVERYONE
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class Need:
+class TraitRequirement:
     """A target required of everyone with a trait. ``by_esr`` means it replaces the trust's rules for them."""
 
     trait: str
@@ -76,20 +76,20 @@ class Requirements:
         """Combine ESR's requirements and the trust's rules according to the trust's settings."""
         self._settings = settings
         self._definitions = definitions
-        ordered = sorted(definitions.values(), key=lambda one: (one.date_from, one.competence_id))
-        self._by_name = {one.competence_name: one for one in ordered}
-        self.needs = sorted({*self._of_esr(required, day), *self._of_rules()})
-        self.targets = sorted({one.target for one in self.needs})
+        ordered = sorted(definitions.values(), key=lambda definition: (definition.date_from, definition.competence_id))
+        self._by_name = {definition.competence_name: definition for definition in ordered}
+        self.needs = sorted({*self._needs_from_esr(required, day), *self._needs_from_rules()})
+        self.targets = sorted({need.target for need in self.needs})
 
     def met_by(self) -> list[tuple[Target, str]]:
         """Return (target, competence ID) pairs where the competence meets the target, including ended versions."""
         higher = self._settings.higher_levels
-        known = [(one.competence_id, one.skill) for one in self._definitions.values()]
+        known = [(definition.competence_id, definition.skill) for definition in self._definitions.values()]
         return sorted(
             (target, competence)
             for target in self.targets
             for competence, skill in known
-            if competence == target.competence_id or (skill is not None and meets(skill, target, higher_levels=higher))
+            if competence == target.competence_id or (skill is not None and meets_target(skill, target, higher_levels=higher))
         )
 
     def implied(self) -> list[tuple[Target, Target]]:
@@ -99,49 +99,49 @@ class Requirements:
         counted twice for those who need level 2.
         """
         pairs = {
-            (one, other) for one in self.targets for other in self.targets if one != other and self._met(one, other)
+            (general, specific) for general in self.targets for specific in self.targets if general != specific and self._is_met_by(general, specific)
         }
         return sorted(pair for pair in pairs if pair[::-1] not in pairs or pair[0] > pair[1])
 
-    def _met(self, one: Target, other: Target) -> bool:
-        if not other.level:
+    def _is_met_by(self, general: Target, specific: Target) -> bool:
+        if not specific.level:
             return False
-        return meets(
-            CoreSkill(other.subject, other.level, other.topic), one, higher_levels=self._settings.higher_levels
+        return meets_target(
+            CoreSkill(specific.subject, specific.level, specific.topic), general, higher_levels=self._settings.higher_levels
         )
 
-    def _of_esr(self, required: Iterable[EsrRequirement], day: date) -> list[Need]:
-        wanted = self._settings.esr_requirements
-        if wanted == "ignored":
+    def _needs_from_esr(self, required: Iterable[EsrRequirement], day: date) -> list[TraitRequirement]:
+        mode = self._settings.esr_requirements
+        if mode == "ignored":
             return []
         return [
-            Need(one.of_whom, self._target(one.competence_id, one.competency_name), by_esr=wanted == "first")
-            for one in required
-            if one.runs(day) and one.of_whom and one.essential_flag.upper() not in _NO
+            TraitRequirement(requirement.audience_trait, self._target_for_competence(requirement.competence_id, requirement.competency_name), by_esr=mode == "first")
+            for requirement in required
+            if requirement.is_active_on(day) and requirement.audience_trait and requirement.essential_flag.upper() not in _FALSE_FLAGS
         ]
 
-    def _of_rules(self) -> list[Need]:
+    def _needs_from_rules(self) -> list[TraitRequirement]:
         if self._settings.esr_requirements == "only":
             return []
-        rules = self._settings.rules or [ComplianceRule(subject=one) for one in SUBJECTS.values()]
-        return [Need(of_whom, self._of_rule(rule)) for rule in rules for of_whom in traits_of(rule)]
+        rules = self._settings.rules or [ComplianceRule(subject=subject) for subject in SUBJECTS.values()]
+        return [TraitRequirement(audience, self._target_for_rule(rule)) for rule in rules for audience in rule_traits(rule)]
 
-    def _of_rule(self, rule: ComplianceRule) -> Target:
+    def _target_for_rule(self, rule: ComplianceRule) -> Target:
         if rule.subject:
             return Target(rule.subject, rule.level.strip().casefold())
-        return self._target(rule.competence_id, rule.competence)
+        return self._target_for_competence(rule.competence_id, rule.competence)
 
-    def _target(self, competence_id: str, name: str) -> Target:
+    def _target_for_competence(self, competence_id: str, name: str) -> Target:
         """Return the target. A CSTF competence maps to its subject, level and topic, so any version meets it."""
         definition = self._definitions.get(competence_id) if competence_id else self._by_name.get(name)
         name = definition.competence_name if definition else name
-        skill = subject_of(name)
+        skill = parse_core_skill(name)
         if skill is not None:
             return Target(skill.subject, skill.level, skill.topic.casefold())
         return Target(name or competence_id, competence_id=definition.competence_id if definition else competence_id)
 
 
-def traits_of(rule: ComplianceRule) -> Sequence[str]:
+def rule_traits(rule: ComplianceRule) -> Sequence[str]:
     """Return the traits that a rule applies to. Any one of them matches."""
     lists = {
         "position": rule.positions,
@@ -150,4 +150,4 @@ def traits_of(rule: ComplianceRule) -> Sequence[str]:
         "assignment_category": rule.assignment_categories,
         "non_staff": rule.non_staff,
     }
-    return [trait(kind, value) for kind, values in lists.items() for value in values] or [EVERYONE]
+    return [make_trait(kind, value) for kind, values in lists.items() for value in values] or [EVERYONE]

@@ -30,12 +30,12 @@ class Staff(msgspec.Struct, frozen=True, gc=False):
     position_name: str = ""
 
 
-def trait(kind: str, value: str) -> str:
+def make_trait(kind: str, value: str) -> str:
     """Return a case-insensitive trait."""
     return f"{kind}:{value.strip().casefold()}"
 
 
-def staff_of(person: Person) -> Staff:
+def to_staff(person: Person) -> Staff:
     """Convert a person from the ``people`` service into a compliance record.
 
     Applicants, leavers and people out of scope have no traits. Employees on maternity or similar leave keep theirs.
@@ -44,7 +44,7 @@ def staff_of(person: Person) -> Staff:
     return Staff(
         person_id=person.person_id,
         human=person.same_as or person.person_id,
-        traits=tuple(dict.fromkeys(_traits(person))),
+        traits=tuple(dict.fromkeys(_person_traits(person))),
         revision=person.revision,
         employee_number=person.employee_number,
         name=" ".join(part for part in (person.preferred_name or person.first_name, person.last_name) if part),
@@ -55,19 +55,19 @@ def staff_of(person: Person) -> Staff:
     )
 
 
-def _traits(person: Person) -> Iterator[str]:
+def _person_traits(person: Person) -> Iterator[str]:
     if person.state == "non_staff":
-        yield trait("non_staff", person.kind or "other")
+        yield make_trait("non_staff", person.kind or "other")
     if person.state != "employee":
         return
     yield EVERYONE
-    yield trait("person", person.person_id)
-    yield from _named("staff_group", [person.staff_group])
-    yield from _named("assignment_category", [person.assignment_category])
-    yield from _named("organisation", [person.organisation_id, *(job.organisation_id for job in person.jobs)])
-    yield from _named("position", [person.position_id, *(job.position_id for job in person.jobs)])
-    yield from _named("position", [person.position_name, *(job.position_name for job in person.jobs)])
+    yield make_trait("person", person.person_id)
+    yield from _traits_for("staff_group", [person.staff_group])
+    yield from _traits_for("assignment_category", [person.assignment_category])
+    yield from _traits_for("organisation", [person.organisation_id, *(job.organisation_id for job in person.jobs)])
+    yield from _traits_for("position", [person.position_id, *(job.position_id for job in person.jobs)])
+    yield from _traits_for("position", [person.position_name, *(job.position_name for job in person.jobs)])
 
 
-def _named(kind: str, values: Iterable[str]) -> Iterator[str]:
-    return (trait(kind, value) for value in values if value.strip())
+def _traits_for(kind: str, values: Iterable[str]) -> Iterator[str]:
+    return (make_trait(kind, value) for value in values if value.strip())

@@ -15,15 +15,15 @@ Status = Literal["compliant", "due_30", "due_60", "due_90", "expired", "never"]
 
 STATUSES: Final[tuple[Status, ...]] = ("compliant", "due_30", "due_60", "due_90", "expired", "never")
 
-CHOICES: Final[dict[str, tuple[Status, ...]]] = {
-    **{one: (one,) for one in STATUSES},
+STATUS_FILTERS: Final[dict[str, tuple[Status, ...]]] = {
+    **{status: (status,) for status in STATUSES},
     "valid": ("compliant", "due_30", "due_60", "due_90"),
     "due": ("due_30", "due_60", "due_90"),
     "lacking": ("expired", "never"),
     "all": STATUSES,
 }
 
-FOR_EVER: Final = date.max
+NEVER_EXPIRES: Final = date.max
 """The expiry date of training that does not expire."""
 
 
@@ -34,9 +34,9 @@ def status_on(day: date, expires: date | None) -> Status:
     """
     if expires is None:
         return "never"
-    left = (expires - day).days
-    if left < 0:
+    days_left = (expires - day).days
+    if days_left < 0:
         return "expired"
-    if expires == FOR_EVER or left > 90:
+    if expires == NEVER_EXPIRES or days_left > 90:
         return "compliant"
-    return "due_30" if left <= 30 else "due_60" if left <= 60 else "due_90"
+    return "due_30" if days_left <= 30 else "due_60" if days_left <= 60 else "due_90"

@@ -9,54 +9,54 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.compliance.holdings import Holding
 from services.competency.compliance.requirements import EsrRequirement
-from services.competency.compliance.staff import staff_of
+from services.competency.compliance.staff import to_staff
 from shared.events import Person
 
 PersonKey = tuple[str, str]
 """(trust, person ID)."""
 
 
-async def learn(connection: AsyncConnection, people: Mapping[PersonKey, Person]) -> None:
+async def upsert_staff(connection: AsyncConnection, people: Mapping[PersonKey, Person]) -> None:
     """Store people's details from the ``people`` service. The highest revision wins."""
     ordered = sorted(people)
-    rows = [staff_of(people[key]) for key in ordered]
-    said: dict[str, Any] = {
+    rows = [to_staff(people[key]) for key in ordered]
+    params: dict[str, Any] = {
         name: [getattr(row, name) for row in rows]
         for name in (
             "person_id", "revision", "human", "employee_number", "name", "organisation_id", "organisation_name",
             "staff_group", "position_name",
         )
     }  # fmt: skip
-    said["vpd"] = [vpd for vpd, _ in ordered]
-    said["traits"] = [msgspec.json.encode(row.traits).decode() for row in rows]
-    await connection.execute(_LEARN, said)
+    params["vpd"] = [vpd for vpd, _ in ordered]
+    params["traits"] = [msgspec.json.encode(row.traits).decode() for row in rows]
+    await connection.execute(_UPSERT_STAFF, params)
 
 
-async def keep(connection: AsyncConnection, holdings: Mapping[PersonKey, Sequence[Holding]]) -> None:
+async def replace_holdings(connection: AsyncConnection, holdings: Mapping[PersonKey, Sequence[Holding]]) -> None:
     """Replace these people's holdings. The caller must hold their locks."""
     if not holdings:
         return
     people = sorted(holdings)
-    rows = [(key, one) for key in people for one in holdings[key]]
-    said: dict[str, Any] = {
+    rows = [(key, holding) for key in people for holding in holdings[key]]
+    params: dict[str, Any] = {
         "vpd": [key[0] for key, _ in rows],
         "person_id": [key[1] for key, _ in rows],
-        "competence_id": [one.competence_id for _, one in rows],
-        "achieved_on": [one.achieved_on for _, one in rows],
-        "expires_on": [one.expires_on for _, one in rows],
+        "competence_id": [holding.competence_id for _, holding in rows],
+        "achieved_on": [holding.achieved_on for _, holding in rows],
+        "expires_on": [holding.expires_on for _, holding in rows],
         "whose_vpd": [key[0] for key in people],
         "whose_id": [key[1] for key in people],
     }
-    await connection.execute(_KEEP, said)
+    await connection.execute(_REPLACE_HOLDINGS, params)
 
 
-async def required_by_esr(connection: AsyncConnection, vpd: str) -> Iterable[EsrRequirement]:
+async def load_esr_requirements(connection: AsyncConnection, vpd: str) -> Iterable[EsrRequirement]:
     """Return ESR's requirements, excluding deleted ones."""
-    rows = await connection.execute(_REQUIRED, {"vpd": vpd})
+    rows = await connection.execute(_ESR_REQUIREMENTS, {"vpd": vpd})
     return [msgspec.convert(row.data, EsrRequirement) for row in rows]
 
 
-_LEARN: Final = text("""
+_UPSERT_STAFF: Final = text("""
 INSERT INTO competency.staff AS held (vpd, person_id, revision, human, traits, employee_number, name, organisation_id,
     organisation_name, staff_group, position_name)
 SELECT vpd, person_id, revision, human, ARRAY(SELECT jsonb_array_elements_text(CAST(traits AS jsonb))),
@@ -73,7 +73,7 @@ ON CONFLICT (vpd, person_id) DO UPDATE SET revision = excluded.revision, human =
 WHERE held.revision < excluded.revision
 """)
 
-_KEEP: Final = text("""
+_REPLACE_HOLDINGS: Final = text("""
 WITH said AS (
     SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:competence_id AS text[]),
         CAST(:achieved_on AS date[]), CAST(:expires_on AS date[]))
@@ -94,7 +94,7 @@ WHERE held.expires_on IS DISTINCT FROM excluded.expires_on
 """)
 """Deletes by ``ctid``, which is stable while the person is locked. A join could scan the whole table."""
 
-_REQUIRED: Final = text("""
+_ESR_REQUIREMENTS: Final = text("""
 SELECT f.data FROM competency.facts f LEFT JOIN competency.deletions d USING (vpd, entity, key)
 WHERE f.vpd = :vpd AND f.entity = 'competency_element' AND f.data ->> 'competency_type' = 'REQUIREMENT'
 AND (d.vpd IS NULL OR (d.file_no, d.line) < (f.file_no, f.line)) ORDER BY f.key

@@ -8,7 +8,7 @@ from shared.cstf import SUBJECTS, CoreSkill
 
 _TITLES: Final = {key: title.capitalize() for title, key in SUBJECTS.items()}
 _RANGE: Final = re.compile(r"(\d+)(?:\s*-\s*(\d+))?")
-_BASIC: Final = (1, 2)
+_BASIC_LEVELS: Final = (1, 2)
 """Basic Prevent awareness is levels 1 and 2 of preventing radicalisation (CSTF)."""
 
 
@@ -36,7 +36,7 @@ class Target:
         return ", ".join(part for part in (self.subject_title, level, self.topic) if part)
 
 
-def meets(skill: CoreSkill, target: Target, *, higher_levels: bool) -> bool:
+def meets_target(skill: CoreSkill, target: Target, *, higher_levels: bool) -> bool:
     """Whether a CSTF competence has the target's subject and topic and covers its level.
 
     With ``higher_levels``, a higher level of the subject also meets it, whatever its topic.
@@ -45,18 +45,18 @@ def meets(skill: CoreSkill, target: Target, *, higher_levels: bool) -> bool:
         return False
     if not target.level:
         return True
-    held, wanted = levels_of(skill.level), levels_of(target.level)
-    if held is None or wanted is None:
+    held, required = parse_levels(skill.level), parse_levels(target.level)
+    if held is None or required is None:
         return skill.level == target.level
-    if higher_levels and held[1] > wanted[1]:
+    if higher_levels and held[1] > required[1]:
         return True
     same_topic = target.topic in ("", skill.topic.casefold())
-    return same_topic and held[0] <= wanted[0] and wanted[1] <= held[1]
+    return same_topic and held[0] <= required[0] and required[1] <= held[1]
 
 
-def levels_of(level: str) -> tuple[int, int] | None:
+def parse_levels(level: str) -> tuple[int, int] | None:
     """Return the lowest and highest level in a string, or None if it has none."""
     if level == "basic":
-        return _BASIC
-    found = _RANGE.fullmatch(level)
-    return (int(found[1]), int(found[2] or found[1])) if found else None
+        return _BASIC_LEVELS
+    match = _RANGE.fullmatch(level)
+    return (int(match[1]), int(match[2] or match[1])) if match else None

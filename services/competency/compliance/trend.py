@@ -10,26 +10,26 @@ from typing import Any, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.compliance.figures import CHOSEN, NEEDED, Asked, question
-from services.competency.renewal.periods import Period, Unit
+from services.competency.compliance.figures import FILTER_SQL, REQUIREMENTS_SQL, ComplianceScope, prepare_query
+from services.competency.renewal.periods import Period, PeriodUnit
 from shared.config.compliance import ComplianceSettings
 
-AHEAD: Final = 3
+FORECAST_MONTHS: Final = 3
 """Number of months to forecast."""
 
 
-async def trend(
-    connection: AsyncConnection, vpd: str, settings: ComplianceSettings, asked: Asked, months: int
+async def compute_trend(
+    connection: AsyncConnection, vpd: str, settings: ComplianceSettings, scope: ComplianceScope, months: int
 ) -> dict[str, Any]:
     """Count the valid requirements on one day of each month, using the requirements of the report date.
 
     Keys: ``day``, ``target_percent`` and ``months``. Each month has ``day``, ``required``, ``valid``, ``percent`` and
     ``ahead`` (true after the report date).
     """
-    said, _ = await question(connection, vpd, settings, asked)
-    rows = await connection.execute(_TREND, said | {"days": days_around(asked.day, months)})
+    params, _ = await prepare_query(connection, vpd, settings, scope)
+    rows = await connection.execute(_TREND, params | {"days": sample_dates(scope.day, months)})
     return {
-        "day": asked.day.isoformat(),
+        "day": scope.day.isoformat(),
         "target_percent": settings.target_percent,
         "months": [
             {
@@ -37,7 +37,7 @@ async def trend(
                 "required": row.required,
                 "valid": row.valid,
                 "percent": round(100 * row.valid / row.required, 1),
-                "ahead": row.day > asked.day,
+                "ahead": row.day > scope.day,
             }
             for row in rows
             if row.required
@@ -45,14 +45,14 @@ async def trend(
     }
 
 
-def days_around(day: date, months: int) -> list[date]:
+def sample_dates(day: date, months: int) -> list[date]:
     """Return one date per month: ``months`` before ``day``, ``day`` itself, and the forecast months."""
-    before = [Period(back, Unit.MONTH).before(day) for back in range(months, 0, -1)]
-    return [*before, day, *(Period(on, Unit.MONTH).after(day) for on in range(1, AHEAD + 1))]
+    before = [Period(offset, PeriodUnit.MONTH).before(day) for offset in range(months, 0, -1)]
+    return [*before, day, *(Period(offset, PeriodUnit.MONTH).after(day) for offset in range(1, FORECAST_MONTHS + 1))]
 
 
 _TREND: Final = text(f"""
-{NEEDED}, held AS (
+{REQUIREMENTS_SQL}, held AS (
     SELECT s.human, met.target, range_agg(daterange(h.achieved_on, h.expires_on, '[]')) AS valid
     FROM competency.holdings h JOIN competency.staff s ON (s.vpd, s.person_id) = (h.vpd, h.person_id)
     JOIN met USING (competence_id)
@@ -61,7 +61,7 @@ _TREND: Final = text(f"""
     SELECT held.valid, coalesce(CAST(nullif(p.hire_date, '') AS date), '-infinity') AS hired
     FROM needed JOIN who USING (human) JOIN targets USING (target) LEFT JOIN held USING (human, target)
     LEFT JOIN competency.people p ON (p.vpd, p.person_id) = (who.vpd, who.person_id)
-    WHERE {CHOSEN}
+    WHERE {FILTER_SQL}
 ), spans AS MATERIALIZED (
     SELECT greatest(lower(span), hired) AS since, upper(span) AS until
     FROM standing CROSS JOIN LATERAL unnest(standing.valid) AS v(span) WHERE upper(span) IS NULL OR upper(span) > hired

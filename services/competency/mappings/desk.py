@@ -8,268 +8,268 @@ import msgspec
 from sqlalchemy import Row, select
 
 from services.competency import queue, store
-from services.competency.deriver import Deriver
+from services.competency.deriver import DecisionDeriver
 from services.competency.mappings import versions
-from services.competency.mappings.checking import check
-from services.competency.mappings.listed import listed, seen
-from services.competency.mappings.preview import Preview, changed_rows
-from services.competency.mappings.proposal import proposal_of
-from services.competency.mappings.proposing import propose
-from services.competency.mappings.versions import BRIDGE_YAML, Standing
-from services.competency.meaning.catalogue import Catalogue, names_of
+from services.competency.mappings.checking import validate_mappings
+from services.competency.mappings.listed import load_certifications, load_completed_idnumbers
+from services.competency.mappings.preview import MappingPreviewer, changed_rows
+from services.competency.mappings.proposal import build_proposal
+from services.competency.mappings.proposing import propose_successors
+from services.competency.mappings.versions import BRIDGE_YAML, ActiveMappingVersion
+from services.competency.meaning.catalogue import Catalogue, competence_names
 from services.competency.schema import MAPPING_VERSIONS
-from shared.config.mappings import MappingSet, as_json, from_json
+from shared.config.mappings import MappingSet, mappings_to_json, mappings_from_json
 from shared.db.facts import FactStore
-from shared.db.unit import Unit, Work
+from shared.db.unit import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 
-FIRST: Final = ("bridge.yaml", "the mappings of bridge.yaml, before the first version was applied")
-ITSELF: Final = "the bridge"
+INITIAL_VERSION_AUDIT: Final = ("bridge.yaml", "the mappings of bridge.yaml, before the first version was applied")
+SYSTEM_ACTOR: Final = "the bridge"
 
 
-class MappingDesk:
+class MappingCommands:
     """Shows and changes the mappings of trusts."""
 
-    def __init__(self, work: Work, deriver: Deriver, facts: FactStore) -> None:
+    def __init__(self, work: UnitOfWorkFactory, deriver: DecisionDeriver, facts: FactStore) -> None:
         self._work = work
         self._deriver = deriver
-        self._preview = Preview(work, facts)
+        self._preview = MappingPreviewer(work, facts)
 
     async def show(self, vpd: str) -> dict[str, Any]:
         """Return the active mappings, the scheduled version and the draft."""
-        async with self._work.unit() as unit:
-            stands = await versions.standing(unit.connection, vpd)
-            content = await self._deriver.content(unit, vpd, stands.version)
-            draft = await versions.draft(unit.connection, vpd)
-        later = {"version": stands.next_version, "from": str(stands.next_on)} if stands.next_version else None
+        async with self._work.unit() as uow:
+            status = await versions.get_active(uow.connection, vpd)
+            content = await self._deriver.load_mappings(uow, vpd, status.version)
+            draft = await versions.get_draft(uow.connection, vpd)
+        scheduled = {"version": status.next_version, "from": str(status.next_on)} if status.next_version else None
         return {
-            "version": stands.version,
-            "in_force": as_json(content),
-            "later": later,
-            "draft": _told(draft) if draft else None,
+            "version": status.version,
+            "in_force": mappings_to_json(content),
+            "later": scheduled,
+            "draft": _draft_json(draft) if draft else None,
         }
 
-    async def version(self, vpd: str, number: int) -> dict[str, Any]:
+    async def get_version(self, vpd: str, number: int) -> dict[str, Any]:
         """Return a version's mapping set as JSON. Version 0 is ``bridge.yaml``. Raises DecisionError."""
-        async with self._work.unit() as unit:
-            return as_json(await self._deriver.content(unit, vpd, number))
+        async with self._work.unit() as uow:
+            return mappings_to_json(await self._deriver.load_mappings(uow, vpd, number))
 
-    async def draft(self, vpd: str, said: MappingSet, who: str, why: str) -> dict[str, Any]:
+    async def save_draft(self, vpd: str, mappings: MappingSet, who: str, why: str) -> dict[str, Any]:
         """Create a draft or replace its content. Nothing changes until it is applied."""
-        _needs_a_reason(who, why)
-        async with self._work.unit() as unit:
-            stands = await versions.lock(unit.connection, vpd)
-            number = await self._write(unit, vpd, stands, said, who, why)
-        return {"version": number, "mappings": len(said.mappings)}
+        _require_reason(who, why)
+        async with self._work.unit() as uow:
+            status = await versions.lock_exclusive(uow.connection, vpd)
+            number = await self._write_draft(uow, vpd, status, mappings, who, why)
+        return {"version": number, "mappings": len(mappings.mappings)}
 
     async def discard(self, vpd: str, who: str, why: str) -> dict[str, Any]:
         """Discard the draft. Raises DecisionError if there is none."""
-        _needs_a_reason(who, why)
-        async with self._work.unit() as unit:
-            await versions.lock(unit.connection, vpd)
-            draft = await _draft(unit, vpd)
-            await versions.change(unit.connection, vpd, draft.version, state="discarded")
-            await self._note(unit, vpd, "discard", draft.version, who, why)
+        _require_reason(who, why)
+        async with self._work.unit() as uow:
+            await versions.lock_exclusive(uow.connection, vpd)
+            draft = await _require_draft(uow, vpd)
+            await versions.update_version(uow.connection, vpd, draft.version, state="discarded")
+            await self._audit(uow, vpd, "discard", draft.version, who, why)
         return {"discarded": draft.version}
 
     async def check(self, vpd: str) -> dict[str, Any]:
         """Validate the draft, or the active mappings if there is no draft."""
-        async with self._work.unit() as unit:
-            said, number = await self._looked_at(unit, vpd)
-            catalogue = await self._deriver.catalogue(unit, vpd, said)
-        found = check(catalogue, self._work.clock.today())
+        async with self._work.unit() as uow:
+            mappings, number = await self._draft_or_active(uow, vpd)
+            catalogue = await self._deriver.load_catalogue(uow, vpd, mappings)
+        findings = validate_mappings(catalogue, self._work.clock.today())
         return {
             "version": number,
-            "errors": sum(one.forbids for one in found),
-            "findings": [one.as_json() for one in found],
+            "errors": sum(finding.is_error for finding in findings),
+            "findings": [finding.as_json() for finding in findings],
         }
 
-    async def certifications(self, vpd: str) -> list[dict[str, Any]]:
+    async def list_certifications(self, vpd: str) -> list[dict[str, Any]]:
         """Return the LMS's certifications, with the competences that the draft or active version maps to each."""
-        async with self._work.unit() as unit:
-            said, _ = await self._looked_at(unit, vpd)
-            found = await listed(unit.connection, vpd) or {}
+        async with self._work.unit() as uow:
+            mappings, _ = await self._draft_or_active(uow, vpd)
+            certifications = await load_certifications(uow.connection, vpd) or {}
         return [
-            msgspec.to_builtins(one) | {"mapped": [row.said for row in said.mappings if row.certification == name]}
-            for name, one in sorted(found.items())
+            msgspec.to_builtins(certification) | {"mapped": [row.said for row in mappings.mappings if row.certification == name]}
+            for name, certification in sorted(certifications.items())
         ]
 
-    async def proposal(self, vpd: str) -> dict[str, Any]:
+    async def get_proposal(self, vpd: str) -> dict[str, Any]:
         """Return the competences that the draft or active version leaves unmapped, each with its best match."""
-        async with self._work.unit() as unit:
-            said, number = await self._looked_at(unit, vpd)
-            catalogue = await self._deriver.catalogue(unit, vpd, said)
-            known = [] if catalogue.listed is not None else await seen(unit.connection, vpd)
-            people = {one["competence_id"]: one["people"] for one in await queue.missing(unit.connection, vpd)}
-        return {"version": number, **proposal_of(catalogue, known, people, self._work.clock.today())}
+        async with self._work.unit() as uow:
+            mappings, number = await self._draft_or_active(uow, vpd)
+            catalogue = await self._deriver.load_catalogue(uow, vpd, mappings)
+            known = [] if catalogue.listed is not None else await load_completed_idnumbers(uow.connection, vpd)
+            people = {entry["competence_id"]: entry["people"] for entry in await queue.list_unmapped(uow.connection, vpd)}
+        return {"version": number, **build_proposal(catalogue, known, people, self._work.clock.today())}
 
     async def preview(self, vpd: str, limit: int) -> dict[str, Any]:
         """Return the people that applying the draft would affect, and how. Raises DecisionError if there is none."""
-        async with self._work.unit() as unit:
-            stands = await versions.standing(unit.connection, vpd)
-            now = await self._deriver.content(unit, vpd, stands.version)
-            draft = await _draft(unit, vpd)
-        told = await self._preview.of(vpd, now, from_json(draft.content), limit)
-        return {"version": draft.version, "in_place_of": stands.version, **told}
+        async with self._work.unit() as uow:
+            status = await versions.get_active(uow.connection, vpd)
+            now = await self._deriver.load_mappings(uow, vpd, status.version)
+            draft = await _require_draft(uow, vpd)
+        changes = await self._preview.compare(vpd, now, mappings_from_json(draft.content), limit)
+        return {"version": draft.version, "in_place_of": status.version, **changes}
 
     async def apply(self, vpd: str, who: str, why: str, day: date | None = None) -> dict[str, Any]:
         """Activate the draft today or on a later ``day``, and queue the affected people for re-derivation.
 
         Raises DecisionError if there is no draft, it is based on another version, or it has errors.
         """
-        _needs_a_reason(who, why)
-        async with self._work.unit() as unit:
-            stands = await versions.lock(unit.connection, vpd)
-            draft = await _draft(unit, vpd)
-            if draft.base != stands.version or stands.next_version is not None:
+        _require_reason(who, why)
+        async with self._work.unit() as uow:
+            status = await versions.lock_exclusive(uow.connection, vpd)
+            draft = await _require_draft(uow, vpd)
+            if draft.base != status.version or status.next_version is not None:
                 raise DecisionError("another version was applied since the draft was begun; draft it again")
-            await self._refuse_errors(unit, vpd, from_json(draft.content))
-            before = await self._keep_configured(unit, vpd, stands)
-            await versions.change(
-                unit.connection, vpd, draft.version, state="applied", before=before, who=who, why=why, at=self._now
+            await self._require_valid(uow, vpd, mappings_from_json(draft.content))
+            before = await self._snapshot_configured(uow, vpd, status)
+            await versions.update_version(
+                uow.connection, vpd, draft.version, state="applied", before=before, who=who, why=why, at=self._now
             )
-            await self._note(unit, vpd, "apply", draft.version, who, why)
+            await self._audit(uow, vpd, "apply", draft.version, who, why)
             if day is not None and day > self._work.clock.today():
-                await versions.stand(unit.connection, vpd, Standing(before, draft.version, day))
+                await versions.set_active(uow.connection, vpd, ActiveMappingVersion(before, draft.version, day))
                 return {"version": draft.version, "from": day.isoformat(), "people": 0}
-            people = await self._bring(unit, vpd, before, draft.version)
+            people = await self._activate(uow, vpd, before, draft.version)
         return {"version": draft.version, "from": self._work.clock.today().isoformat(), "people": people}
 
     async def undo(self, vpd: str, who: str, why: str) -> dict[str, Any]:
         """Restore the previous version or cancel a scheduled one. Raises DecisionError if there is neither."""
-        _needs_a_reason(who, why)
-        async with self._work.unit() as unit:
-            stands = await versions.lock(unit.connection, vpd)
-            undone, people = stands.next_version or stands.version, 0
-            if stands.next_version is not None:
-                await versions.stand(unit.connection, vpd, Standing(stands.version))
-                await versions.change(unit.connection, vpd, stands.next_version, state="discarded")
-                back = stands.version
+        _require_reason(who, why)
+        async with self._work.unit() as uow:
+            status = await versions.lock_exclusive(uow.connection, vpd)
+            undone, people = status.next_version or status.version, 0
+            if status.next_version is not None:
+                await versions.set_active(uow.connection, vpd, ActiveMappingVersion(status.version))
+                await versions.update_version(uow.connection, vpd, status.next_version, state="discarded")
+                restored = status.version
             else:
-                row = await versions.version(unit.connection, vpd, stands.version)
+                row = await versions.get_version(uow.connection, vpd, status.version)
                 if row is None or row.before is None:
                     raise DecisionError("there is no version before this one")
-                back = row.before
-                people = await self._bring(unit, vpd, stands.version, back)
-            await self._note(unit, vpd, "undo", undone, who, why)
-        return {"undone": undone, "version": back, "people": people}
+                restored = row.before
+                people = await self._activate(uow, vpd, status.version, restored)
+            await self._audit(uow, vpd, "undo", undone, who, why)
+        return {"undone": undone, "version": restored, "people": people}
 
-    async def begin(self, vpd: str) -> None:
+    async def activate_scheduled(self, vpd: str) -> None:
         """Activate the scheduled version if it is due."""
-        async with self._work.unit() as unit:
-            stands = await versions.lock(unit.connection, vpd)
-            if stands.next_version is None or stands.next_on is None or stands.next_on > self._work.clock.today():
+        async with self._work.unit() as uow:
+            status = await versions.lock_exclusive(uow.connection, vpd)
+            if status.next_version is None or status.next_on is None or status.next_on > self._work.clock.today():
                 return  # another replica did it
-            await self._bring(unit, vpd, stands.version, stands.next_version)
-            await self._note(unit, vpd, "begin", stands.next_version, ITSELF, f"applied for {stands.next_on}")
+            await self._activate(uow, vpd, status.version, status.next_version)
+            await self._audit(uow, vpd, "begin", status.next_version, SYSTEM_ACTOR, f"applied for {status.next_on}")
 
-    async def configure(self, vpds: Collection[str]) -> int:
+    async def sync_configured(self, vpds: Collection[str]) -> int:
         """Store any changes to the mappings in ``bridge.yaml``. Return the number of trusts changed."""
-        said = {vpd: self._deriver.said_in_bridge_yaml(vpd) for vpd in vpds}
+        configured = {vpd: self._deriver.configured_mappings(vpd) for vpd in vpds}
         async with self._work.reading() as connection:
-            noted = await versions.configured(connection, vpds)
-        changed = [vpd for vpd in sorted(said) if noted.get(vpd) != as_json(said[vpd])]
+            stored = await versions.load_configured(connection, vpds)
+        changed = [vpd for vpd in sorted(configured) if stored.get(vpd) != mappings_to_json(configured[vpd])]
         for vpd in changed:
-            async with self._work.unit() as unit:
-                stands = await versions.lock(unit.connection, vpd)
-                before = await self._deriver.content(unit, vpd, BRIDGE_YAML)
-                await versions.configure(unit.connection, vpd, said[vpd])
-                if stands.version == BRIDGE_YAML:
-                    await self._decide_again(unit, vpd, before, said[vpd])
+            async with self._work.unit() as uow:
+                status = await versions.lock_exclusive(uow.connection, vpd)
+                before = await self._deriver.load_mappings(uow, vpd, BRIDGE_YAML)
+                await versions.save_configured(uow.connection, vpd, configured[vpd])
+                if status.version == BRIDGE_YAML:
+                    await self._enqueue_affected(uow, vpd, before, configured[vpd])
         return len(changed)
 
-    async def propose(self, vpd: str) -> int:
+    async def draft_successors(self, vpd: str) -> int:
         """Draft mappings for competences that ESR has replaced with new versions. Return the draft's number, or 0.
 
         This never overwrites a draft or repeats a discarded one. ``check`` still reports the new versions.
         """
-        async with self._work.unit() as unit:
-            stands = await versions.standing(unit.connection, vpd)
-            content = await self._deriver.content(unit, vpd, stands.version)
-            said, why = propose(await self._deriver.catalogue(unit, vpd, content))
+        async with self._work.unit() as uow:
+            status = await versions.get_active(uow.connection, vpd)
+            content = await self._deriver.load_mappings(uow, vpd, status.version)
+            mappings, why = propose_successors(await self._deriver.load_catalogue(uow, vpd, content))
             if not why:
                 return 0
-            stands = await versions.lock(unit.connection, vpd)
-            if await versions.draft(unit.connection, vpd) or await _said_before(unit, vpd, said):
+            status = await versions.lock_exclusive(uow.connection, vpd)
+            if await versions.get_draft(uow.connection, vpd) or await _was_discarded(uow, vpd, mappings):
                 return 0
-            return await self._write(unit, vpd, stands, said, ITSELF, why)
+            return await self._write_draft(uow, vpd, status, mappings, SYSTEM_ACTOR, why)
 
     @property
     def _now(self) -> Any:  # noqa: ANN401 - a column's value
         return self._work.clock.now()
 
-    async def _write(self, unit: Unit, vpd: str, stands: Standing, said: MappingSet, who: str, why: str) -> int:
-        draft = await versions.draft(unit.connection, vpd)
+    async def _write_draft(self, uow: UnitOfWork, vpd: str, status: ActiveMappingVersion, mappings: MappingSet, who: str, why: str) -> int:
+        draft = await versions.get_draft(uow.connection, vpd)
         if draft is None:
-            number = await versions.add(
-                unit.connection, vpd, said, state="draft", base=stands.version, who=who, why=why, at=self._now
+            number = await versions.add_version(
+                uow.connection, vpd, mappings, state="draft", base=status.version, who=who, why=why, at=self._now
             )
         else:
             number = draft.version
-            content = {"content": as_json(said), "base": stands.version, "who": who, "why": why, "at": self._now}
-            await versions.change(unit.connection, vpd, number, **content)
-        await self._note(unit, vpd, "draft", number, who, why)
+            content = {"content": mappings_to_json(mappings), "base": status.version, "who": who, "why": why, "at": self._now}
+            await versions.update_version(uow.connection, vpd, number, **content)
+        await self._audit(uow, vpd, "draft", number, who, why)
         return number
 
-    async def _looked_at(self, unit: Unit, vpd: str) -> tuple[MappingSet, int]:
-        draft = await versions.draft(unit.connection, vpd)
+    async def _draft_or_active(self, uow: UnitOfWork, vpd: str) -> tuple[MappingSet, int]:
+        draft = await versions.get_draft(uow.connection, vpd)
         if draft is not None:
-            return from_json(draft.content), draft.version
-        stands = await versions.standing(unit.connection, vpd)
-        return await self._deriver.content(unit, vpd, stands.version), stands.version
+            return mappings_from_json(draft.content), draft.version
+        status = await versions.get_active(uow.connection, vpd)
+        return await self._deriver.load_mappings(uow, vpd, status.version), status.version
 
-    async def _refuse_errors(self, unit: Unit, vpd: str, said: MappingSet) -> None:
-        found = check(await self._deriver.catalogue(unit, vpd, said), self._work.clock.today())
-        errors = [one for one in found if one.forbids]
+    async def _require_valid(self, uow: UnitOfWork, vpd: str, mappings: MappingSet) -> None:
+        findings = validate_mappings(await self._deriver.load_catalogue(uow, vpd, mappings), self._work.clock.today())
+        errors = [finding for finding in findings if finding.is_error]
         if errors:
-            raise DecisionError(f"the draft has {len(errors)} errors, the first: {errors[0].code} {errors[0].sentence}")
+            raise DecisionError(f"the draft has {len(errors)} errors, the first: {errors[0].code} {errors[0].message}")
 
-    async def _keep_configured(self, unit: Unit, vpd: str, stands: Standing) -> int:
+    async def _snapshot_configured(self, uow: UnitOfWork, vpd: str, status: ActiveMappingVersion) -> int:
         """Store the ``bridge.yaml`` mappings as the first version so that undo can restore them. Return its number."""
-        if stands.version != BRIDGE_YAML:
-            return stands.version
-        said, (who, why) = await self._deriver.content(unit, vpd, BRIDGE_YAML), FIRST
-        number = await versions.add(
-            unit.connection, vpd, said, state="applied", base=BRIDGE_YAML, who=who, why=why, at=self._now
+        if status.version != BRIDGE_YAML:
+            return status.version
+        mappings, (who, why) = await self._deriver.load_mappings(uow, vpd, BRIDGE_YAML), INITIAL_VERSION_AUDIT
+        number = await versions.add_version(
+            uow.connection, vpd, mappings, state="applied", base=BRIDGE_YAML, who=who, why=why, at=self._now
         )
-        await self._note(unit, vpd, "apply", number, who, why)
-        await versions.stand(unit.connection, vpd, Standing(number))
+        await self._audit(uow, vpd, "apply", number, who, why)
+        await versions.set_active(uow.connection, vpd, ActiveMappingVersion(number))
         return number
 
-    async def _bring(self, unit: Unit, vpd: str, old: int, new: int) -> int:
+    async def _activate(self, uow: UnitOfWork, vpd: str, old: int, new: int) -> int:
         """Replace one active version with another. Return the number of people queued for re-derivation."""
-        before, then = await self._deriver.content(unit, vpd, old), await self._deriver.content(unit, vpd, new)
-        await versions.stand(unit.connection, vpd, Standing(new))
-        return await self._decide_again(unit, vpd, before, then)
+        before, after = await self._deriver.load_mappings(uow, vpd, old), await self._deriver.load_mappings(uow, vpd, new)
+        await versions.set_active(uow.connection, vpd, ActiveMappingVersion(new))
+        return await self._enqueue_affected(uow, vpd, before, after)
 
-    async def _decide_again(self, unit: Unit, vpd: str, before: MappingSet, then: MappingSet) -> int:
+    async def _enqueue_affected(self, uow: UnitOfWork, vpd: str, before: MappingSet, after: MappingSet) -> int:
         """Queue the people affected by a change of mappings. Return the trust's queue length."""
-        rows = changed_rows(before, then)
-        names = names_of(rows, Catalogue(await store.definitions(unit.connection, vpd), then))
-        return await queue.enqueue(unit.connection, vpd, names, sorted({row.certification for row in rows}))
+        rows = changed_rows(before, after)
+        names = competence_names(rows, Catalogue(await store.load_definitions(uow.connection, vpd), after))
+        return await queue.enqueue(uow.connection, vpd, names, sorted({row.certification for row in rows}))
 
-    async def _note(self, unit: Unit, vpd: str, action: str, number: int, who: str, why: str) -> None:
-        await versions.note(unit.connection, vpd, action, number, who, why, self._now)
+    async def _audit(self, uow: UnitOfWork, vpd: str, action: str, number: int, who: str, why: str) -> None:
+        await versions.record_action(uow.connection, vpd, action, number, who, why, self._now)
 
 
-async def _draft(unit: Unit, vpd: str) -> Row[Any]:
-    draft = await versions.draft(unit.connection, vpd)
+async def _require_draft(uow: UnitOfWork, vpd: str) -> Row[Any]:
+    draft = await versions.get_draft(uow.connection, vpd)
     if draft is None:
         raise DecisionError("there is no draft of the mappings")
     return draft
 
 
-async def _said_before(unit: Unit, vpd: str, said: MappingSet) -> bool:
-    mine = (MAPPING_VERSIONS.c.vpd == vpd) & (MAPPING_VERSIONS.c.state == "discarded")
-    contents = await unit.connection.scalars(select(MAPPING_VERSIONS.c.content).where(mine))
-    return as_json(said) in list(contents)
+async def _was_discarded(uow: UnitOfWork, vpd: str, mappings: MappingSet) -> bool:
+    condition = (MAPPING_VERSIONS.c.vpd == vpd) & (MAPPING_VERSIONS.c.state == "discarded")
+    contents = await uow.connection.scalars(select(MAPPING_VERSIONS.c.content).where(condition))
+    return mappings_to_json(mappings) in list(contents)
 
 
-def _told(row: Row[Any]) -> dict[str, Any]:
+def _draft_json(row: Row[Any]) -> dict[str, Any]:
     at = row.at.isoformat(timespec="seconds")
     return {"version": row.version, "who": row.who, "why": row.why, "at": at, "content": row.content}
 
 
-def _needs_a_reason(who: str, why: str) -> None:
+def _require_reason(who: str, why: str) -> None:
     if not who.strip() or not why.strip():
         raise DecisionError("say who decides, and why")

@@ -9,12 +9,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from services.competency.compliance.targets import levels_of
+from services.competency.compliance.targets import parse_levels
 from services.competency.meaning.catalogue import Definition
-from services.competency.renewal.periods import Period, Unit
+from services.competency.renewal.periods import Period, PeriodUnit
 from shared.errors import ConfigurationError
 
-_SUBJECTS: Final[Mapping[str, tuple[str, ...]]] = {
+_SUBJECT_ALIASES: Final[Mapping[str, tuple[str, ...]]] = {
     "conflict_resolution": ("conflict",),
     "equality_diversity_human_rights": ("equality", "diversity", "human rights", "edhr", "edi"),
     "fire_safety": ("fire",),
@@ -30,17 +30,17 @@ _SUBJECTS: Final[Mapping[str, tuple[str, ...]]] = {
 """Common names for the CSTF subjects. An alias matches if all its words are in the name, in any order."""
 
 _WORD: Final = re.compile(r"[a-z]+|\d+")
-_YEARLY: Final = r"(?!\s*-?\s*(?:y|m|w|d)[a-z]*\b)"
+_NOT_A_PERIOD: Final = r"(?!\s*-?\s*(?:y|m|w|d)[a-z]*\b)"
 _LEVEL: Final = re.compile(
-    rf"\b(?:levels?|lvl|l)[\s.:-]*(\d)((?:\s*(?:,|&|/|-|–|and|to)\s*\d)*){_YEARLY}", re.IGNORECASE
+    rf"\b(?:levels?|lvl|l)[\s.:-]*(\d)((?:\s*(?:,|&|/|-|–|and|to)\s*\d)*){_NOT_A_PERIOD}", re.IGNORECASE
 )
-_SHORT: Final = re.compile(rf"^[a-z]+[\s_-]?([1-5]){_YEARLY}(?![0-9])", re.IGNORECASE)
+_LEVEL_SUFFIX: Final = re.compile(rf"^[a-z]+[\s_-]?([1-5]){_NOT_A_PERIOD}(?![0-9])", re.IGNORECASE)
 """``SGA1``: an ID number that ends with its level."""
-_FILLING: Final = frozenset({"and", "the", "of", "for", "in", "a", "to", "nhs", "cstf", "year", "years", "level"})
+_STOP_WORDS: Final = frozenset({"and", "the", "of", "for", "in", "a", "to", "nhs", "cstf", "year", "years", "level"})
 
 
 @dataclass(frozen=True, slots=True)
-class Offer:
+class CertificationOption:
     """An LMS certification that can be chosen. The name and period are empty if the LMS does not report them."""
 
     idnumber: str
@@ -49,7 +49,7 @@ class Offer:
 
 
 @dataclass(frozen=True, slots=True)
-class Fit:
+class CertificationMatch:
     """The best match for a competence. ``sure`` means the match is unambiguous."""
 
     certification: str = ""
@@ -73,10 +73,10 @@ class _Rank:
 
 
 @dataclass(frozen=True, slots=True)
-class _Read:
+class _ParsedOption:
     """The details parsed from a certification's name and ID number."""
 
-    offer: Offer
+    offer: CertificationOption
     subjects: frozenset[str]
     levels: tuple[int, int] | None
     words: frozenset[str]
@@ -84,69 +84,69 @@ class _Read:
 
 
 @dataclass(slots=True)
-class Fitting:
+class CertificationMatcher:
     """Finds the best certification for each of a trust's competences."""
 
-    offers: Iterable[Offer]
+    options: Iterable[CertificationOption]
     definitions: Sequence[Definition]
     """ESR's current competences, which determine each subject's levels and topics."""
-    _known: list[_Read] = field(init=False)
+    _parsed: list[_ParsedOption] = field(init=False)
 
     def __post_init__(self) -> None:
         """Parse every name once."""
-        self._known = [_read(one) for one in self.offers]
+        self._parsed = [_parse_option(option) for option in self.options]
 
-    def of(self, definition: Definition) -> Fit:
+    def best_match(self, definition: Definition) -> CertificationMatch:
         """Return the certification that fits a competence best, and why."""
         if definition.skill is None:
-            return self._by_name(definition)
-        ranked = [(rank, one) for one in self._known if (rank := self._rank(definition, one)) is not None]
+            return self._match_by_name(definition)
+        ranked = [(rank, candidate) for candidate in self._parsed if (rank := self._rank(definition, candidate)) is not None]
         if not ranked:
-            return Fit()
+            return CertificationMatch()
         ranked.sort(key=lambda pair: (pair[0], pair[1].offer.idnumber), reverse=True)
         best, first = ranked[0]
-        equals = [one.offer.idnumber for rank, one in ranked if rank == best]
-        others = tuple(one.offer.idnumber for _, one in ranked[1:])
-        if len(equals) > 1:
-            return Fit("", sure=False, reason=f"{len(equals)} certifications fit: choose one", others=tuple(equals))
-        sure, reason = self._reason(definition, best, first)
-        return Fit(first.offer.idnumber, sure=sure, reason=reason, others=others)
+        tied = [candidate.offer.idnumber for rank, candidate in ranked if rank == best]
+        others = tuple(candidate.offer.idnumber for _, candidate in ranked[1:])
+        if len(tied) > 1:
+            return CertificationMatch("", sure=False, reason=f"{len(tied)} certifications fit: choose one", others=tuple(tied))
+        sure, reason = self._explain(definition, best, first)
+        return CertificationMatch(first.offer.idnumber, sure=sure, reason=reason, others=others)
 
-    def _rank(self, definition: Definition, one: _Read) -> _Rank | None:
+    def _rank(self, definition: Definition, candidate: _ParsedOption) -> _Rank | None:
         skill = definition.skill
-        if skill is None or skill.subject not in one.subjects:
+        if skill is None or skill.subject not in candidate.subjects:
             return None
-        wanted, level = levels_of(skill.level), 0
-        if one.levels is not None and wanted is not None:
-            inside = wanted[0] <= one.levels[0] and one.levels[1] <= wanted[1]
-            around = one.levels[0] <= wanted[0] and wanted[1] <= one.levels[1]
+        expected, level = parse_levels(skill.level), 0
+        if candidate.levels is not None and expected is not None:
+            inside = expected[0] <= candidate.levels[0] and candidate.levels[1] <= expected[1]
+            around = candidate.levels[0] <= expected[0] and expected[1] <= candidate.levels[1]
             if not inside and not around:
                 return None
-            level = 2 if one.levels == wanted else 1
+            level = 2 if candidate.levels == expected else 1
         elif len(self.levels_of(skill.subject)) == 1:
             level = 1
-        topic = self._topic(definition, one)
+        topic = self._topic_score(definition, candidate)
         if topic < 0:
             return None
-        months = _months(skill.period)
-        known = months is not None and one.months is not None
-        return _Rank(level, topic, (2 if months == one.months else 0) if known else 1, -len(one.subjects))
+        months = _period_months(skill.period)
+        known = months is not None and candidate.months is not None
+        return _Rank(level, topic, (2 if months == candidate.months else 0) if known else 1, -len(candidate.subjects))
 
     def levels_of(self, subject: str) -> set[str]:
         """Return the levels that a subject has."""
-        return {one.skill.level for one in self.definitions if one.skill and one.skill.subject == subject}
+        return {definition.skill.level for definition in self.definitions if definition.skill and definition.skill.subject == subject}
 
-    def _topic(self, definition: Definition, one: _Read) -> int:
+    def _topic_score(self, definition: Definition, candidate: _ParsedOption) -> int:
         """Score the words that indicate this topic (``Adult``) against others at the same level (``Paediatric``)."""
         skill = definition.skill
         if skill is None:
             return 0
         level = [other.skill for other in self.definitions if other.skill and other.skill.kind[:2] == skill.kind[:2]]
-        mine = _words(skill.topic)
-        theirs = frozenset[str]().union(*(_words(other.topic) for other in level if other.kind != skill.kind))
-        return _spoken(mine - theirs, one.words) - _spoken(theirs - mine, one.words)
+        own_words = _words(skill.topic)
+        other_words = frozenset[str]().union(*(_words(other.topic) for other in level if other.kind != skill.kind))
+        return _count_matches(own_words - other_words, candidate.words) - _count_matches(other_words - own_words, candidate.words)
 
-    def _reason(self, definition: Definition, rank: _Rank, one: _Read) -> tuple[bool, str]:
+    def _explain(self, definition: Definition, rank: _Rank, candidate: _ParsedOption) -> tuple[bool, str]:
         skill = definition.skill
         levels = len(self.levels_of(skill.subject)) if skill else 0
         topics = self._has_topics(definition)
@@ -155,48 +155,48 @@ class Fitting:
         if topics and rank.topic == 0:
             return False, "The same subject and level, but the name does not say which kind"
         same = ["subject", *(["level"] if rank.level == 2 and levels > 1 else []), *(["period"] * (rank.period == 2))]
-        told = f"The same {' and '.join(filter(None, (', '.join(same[:-1]), same[-1])))}"
+        reason = f"The same {' and '.join(filter(None, (', '.join(same[:-1]), same[-1])))}"
         if rank.level == 1 and levels > 1:
-            told += "; it is for some of these levels, or for more"
+            reason += "; it is for some of these levels, or for more"
         if rank.period == 0 and skill:
             return (
                 False,
-                f"{told}, but the LMS renews it after {Period.parse(one.offer.period)}, ESR after {skill.period}",
+                f"{reason}, but the LMS renews it after {Period.parse(candidate.offer.period)}, ESR after {skill.period}",
             )
-        return True, told
+        return True, reason
 
     def _has_topics(self, definition: Definition) -> bool:
         skill = definition.skill
-        others = (one.skill for one in self.definitions if one.skill and skill)
+        others = (item.skill for item in self.definitions if item.skill and skill)
         return any(other.kind[:2] == skill.kind[:2] and other.kind != skill.kind for other in others if skill)
 
-    def _by_name(self, definition: Definition) -> Fit:
+    def _match_by_name(self, definition: Definition) -> CertificationMatch:
         """Find the certification whose name has the same words as a non-CSTF competence."""
-        wanted = _words(definition.competence_name.rstrip("|").rpartition("|")[2])
-        same = [one.offer.idnumber for one in self._known if wanted and _words(one.offer.name) == wanted]
+        expected = _words(definition.competence_name.rstrip("|").rpartition("|")[2])
+        same = [candidate.offer.idnumber for candidate in self._parsed if expected and _words(candidate.offer.name) == expected]
         if len(same) != 1:
-            return Fit(others=tuple(same))
-        return Fit(same[0], sure=True, reason="The same name")
+            return CertificationMatch(others=tuple(same))
+        return CertificationMatch(same[0], sure=True, reason="The same name")
 
 
-def _read(offer: Offer) -> _Read:
+def _parse_option(offer: CertificationOption) -> _ParsedOption:
     name, number = _tokens(offer.name), _tokens(offer.idnumber)
-    subjects = _subjects(name) or _subjects(number)
-    found = _LEVEL.search(offer.name) or _LEVEL.search(offer.idnumber.replace("_", " "))
+    subjects = _find_subjects(name) or _find_subjects(number)
+    match = _LEVEL.search(offer.name) or _LEVEL.search(offer.idnumber.replace("_", " "))
     levels = None
-    if found:
-        numbers = [int(found[1]), *(int(one) for one in re.findall(r"\d", found[2]))]
+    if match:
+        numbers = [int(match[1]), *(int(digit) for digit in re.findall(r"\d", match[2]))]
         levels = (min(numbers), max(numbers))
     elif subjects == {"preventing_radicalisation"} and {"basic", "awareness"} & (name | number):
-        levels = levels_of("basic")
-    elif not name and (short := _SHORT.match(offer.idnumber)):
+        levels = parse_levels("basic")
+    elif not name and (short := _LEVEL_SUFFIX.match(offer.idnumber)):
         levels = (int(short[1]), int(short[1]))
-    return _Read(offer, subjects, levels, name | number, _months(offer.period))
+    return _ParsedOption(offer, subjects, levels, name | number, _period_months(offer.period))
 
 
-def _subjects(words: frozenset[str]) -> frozenset[str]:
+def _find_subjects(words: frozenset[str]) -> frozenset[str]:
     return frozenset(
-        subject for subject, names in _SUBJECTS.items() if any(set(name.split()) <= words for name in names)
+        subject for subject, names in _SUBJECT_ALIASES.items() if any(set(name.split()) <= words for name in names)
     )
 
 
@@ -205,20 +205,20 @@ def _tokens(text: str) -> frozenset[str]:
 
 
 def _words(text: str) -> frozenset[str]:
-    return frozenset(one for one in _tokens(text) - _FILLING if not one.isdecimal())
+    return frozenset(token for token in _tokens(text) - _STOP_WORDS if not token.isdecimal())
 
 
-def _spoken(wanted: Iterable[str], words: frozenset[str]) -> int:
+def _count_matches(keywords: Iterable[str], words: frozenset[str]) -> int:
     """Count the keywords present, including abbreviations such as ``paed`` for ``paediatric``."""
-    return sum(any(one == word or (len(word) > 3 and one.startswith(word)) for word in words) for one in wanted)
+    return sum(any(keyword == word or (len(word) > 3 and keyword.startswith(word)) for word in words) for keyword in keywords)
 
 
-def _months(period: str) -> int | None:
+def _period_months(period: str) -> int | None:
     """Return a period in months, or None if it is missing or not a whole number of months."""
     try:
-        said = Period.parse(period)
+        parsed = Period.parse(period)
     except ConfigurationError:
         return None
-    if said is None or said.unit in (Unit.DAY, Unit.WEEK):
+    if parsed is None or parsed.unit in (PeriodUnit.DAY, PeriodUnit.WEEK):
         return None
-    return said.count * (12 if said.unit is Unit.YEAR else 1)
+    return parsed.count * (12 if parsed.unit is PeriodUnit.YEAR else 1)

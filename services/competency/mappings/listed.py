@@ -10,53 +10,53 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency.schema import LISTINGS
 from shared.events import CertificationsListed, ListedCertification
 
-Listed = Mapping[str, ListedCertification]
+CertificationsById = Mapping[str, ListedCertification]
 
 
-async def listed(connection: AsyncConnection, vpd: str) -> Listed | None:
+async def load_certifications(connection: AsyncConnection, vpd: str) -> CertificationsById | None:
     """Return the certifications by ID number, or None if the LMS has not reported them."""
-    said = await connection.scalar(select(LISTINGS.c.certifications).where(LISTINGS.c.vpd == vpd))
-    return _by_number(said) if said is not None else None
+    stored = await connection.scalar(select(LISTINGS.c.certifications).where(LISTINGS.c.vpd == vpd))
+    return _index_by_idnumber(stored) if stored is not None else None
 
 
-async def seen(connection: AsyncConnection, vpd: str) -> list[str]:
+async def load_completed_idnumbers(connection: AsyncConnection, vpd: str) -> list[str]:
     """Return the ID numbers of certifications that people were reported to have completed."""
-    return list(await connection.scalars(_SEEN, {"vpd": vpd}))
+    return list(await connection.scalars(_COMPLETED_IDNUMBERS, {"vpd": vpd}))
 
 
-async def note(connection: AsyncConnection, said: Sequence[CertificationsListed]) -> dict[str, list[str]]:
+async def save_listings(connection: AsyncConnection, listings: Sequence[CertificationsListed]) -> dict[str, list[str]]:
     """Store each trust's newest list. Return the ID numbers with new or changed renewal terms, by trust."""
     changed: dict[str, list[str]] = {}
-    newest = {one.vpd: one for one in sorted(said, key=lambda one: one.number)}
-    for vpd, one in sorted(newest.items()):
-        before = await listed(connection, vpd) or {}
-        content = msgspec.json.encode(one.certifications).decode()
-        kept = await connection.execute(_KEEP, {"vpd": vpd, "number": one.number, "certifications": content})
-        if kept.rowcount:
+    newest = {listing.vpd: listing for listing in sorted(listings, key=lambda listing: listing.number)}
+    for vpd, listing in sorted(newest.items()):
+        before = await load_certifications(connection, vpd) or {}
+        content = msgspec.json.encode(listing.certifications).decode()
+        result = await connection.execute(_UPSERT_LISTING, {"vpd": vpd, "number": listing.number, "certifications": content})
+        if result.rowcount:
             changed[vpd] = [
-                new.idnumber for new in one.certifications if _terms(before.get(new.idnumber)) != _terms(new)
+                new.idnumber for new in listing.certifications if _renewal_terms(before.get(new.idnumber)) != _renewal_terms(new)
             ]
     return changed
 
 
-def _by_number(said: object) -> Listed:
-    return {one.idnumber: one for one in msgspec.convert(said, list[ListedCertification])}
+def _index_by_idnumber(stored: object) -> CertificationsById:
+    return {certification.idnumber: certification for certification in msgspec.convert(stored, list[ListedCertification])}
 
 
-def _terms(one: ListedCertification | None) -> tuple[str, ...] | None:
+def _renewal_terms(certification: ListedCertification | None) -> tuple[str, ...] | None:
     """Return the terms that determine renewal dates, or None if the LMS reports none."""
-    if one is None or not one.renewal:
+    if certification is None or not certification.renewal:
         return None
-    return (one.renewal, one.active_period, one.window_period, one.minimum_active_period)
+    return (certification.renewal, certification.active_period, certification.window_period, certification.minimum_active_period)
 
 
-_SEEN: Final = text("""
+_COMPLETED_IDNUMBERS: Final = text("""
 SELECT DISTINCT data ->> 'certification_idnumber' FROM competency.facts
 WHERE vpd = :vpd AND owner <> '' AND entity IN ('completion', 'certification')
 AND data ->> 'certification_idnumber' <> ''
 """)
 
-_KEEP: Final = text("""
+_UPSERT_LISTING: Final = text("""
 INSERT INTO competency.listings AS held (vpd, number, certifications)
 VALUES (:vpd, :number, CAST(:certifications AS jsonb))
 ON CONFLICT (vpd) DO UPDATE SET number = excluded.number, certifications = excluded.certifications

@@ -5,68 +5,68 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from services.competency import queue, store
-from services.competency.deriver import brought_by_us, said_of
-from services.competency.domain import Decision, Known, decide
-from services.competency.meaning.catalogue import names_of
+from services.competency.deriver import written_by_bridge, active_decisions
+from services.competency.domain import Decision, PersonState, decide
+from services.competency.meaning.catalogue import competence_names
 from services.competency.store import PersonKey
-from shared.config.mappings import MappingSet, Row
+from shared.config.mappings import MappingSet, MappingRow
 from shared.db.facts import FactStore
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 
-STEP: Final = 500
+PEOPLE_PER_PAGE: Final = 500
 """People whose facts are in memory at once."""
 
 Change = tuple[str, str, str, str]
 """Direction, competence id, competence name, certification."""
 
-WAYS: Final = ("to-lms", "to-esr", "evidence")
+DIRECTIONS: Final = ("to-lms", "to-esr", "evidence")
 
 
-def changed_rows(one: MappingSet, other: MappingSet) -> list[Row]:
+def changed_rows(first: MappingSet, second: MappingSet) -> list[MappingRow]:
     """Return the mappings that differ between two sets, or all of them if their shared rules differ."""
-    if one.rules != other.rules:
-        return list({*_keyed(one), *_keyed(other)})
-    return [*(_keyed(one) - _keyed(other)), *(_keyed(other) - _keyed(one))]
+    if first.rules != second.rules:
+        return list({*_row_set(first), *_row_set(second)})
+    return [*(_row_set(first) - _row_set(second)), *(_row_set(second) - _row_set(first))]
 
 
-def _keyed(said: MappingSet) -> set[Row]:
-    return set(said.mappings)
+def _row_set(mappings: MappingSet) -> set[MappingRow]:
+    return set(mappings.mappings)
 
 
-class Preview:
+class MappingPreviewer:
     """Compares current decisions with those under other mappings, for everyone affected."""
 
-    def __init__(self, work: Work, facts: FactStore) -> None:
+    def __init__(self, work: UnitOfWorkFactory, facts: FactStore) -> None:
         self._work = work
         self._facts = facts
 
-    async def of(self, vpd: str, now: MappingSet, then: MappingSet, limit: int) -> dict[str, Any]:
+    async def compare(self, vpd: str, current: MappingSet, proposed: MappingSet, limit: int) -> dict[str, Any]:
         """Return the gains and losses for each mapping, with up to ``limit`` person IDs each."""
-        rows, day = changed_rows(now, then), self._work.clock.today()
+        rows, day = changed_rows(current, proposed), self._work.clock.today()
         people = 0
         gains: dict[Change, list[str]] = defaultdict(list)
         losses: dict[Change, list[str]] = defaultdict(list)
         async with self._work.reading() as connection:
-            catalogue = await store.catalogue(connection, vpd, then)
-            names, after = names_of(rows, catalogue), ""
+            catalogue = await store.load_catalogue(connection, vpd, proposed)
+            names, after = competence_names(rows, catalogue), ""
             certifications = sorted({row.certification for row in rows})
             while True:
-                keys = await queue.concerned(connection, vpd, names, certifications, after, STEP)
-                known = await store.known(connection, keys)
-                facts = await self._facts.live(connection, keys)
-                held = await store.decisions(connection, keys)
+                keys = await queue.find_affected(connection, vpd, names, certifications, after, PEOPLE_PER_PAGE)
+                known = await store.load_people(connection, keys)
+                facts = await self._facts.load_live(connection, keys)
+                stored = await store.load_decisions(connection, keys)
                 for key in keys:
-                    mine = held.get(key, {})
-                    before, brought = said_of(mine), brought_by_us(mine)
-                    decided = decide(known.get(key, Known()), facts.get(key, ()), catalogue, before, day, brought)
+                    person_decisions = stored.get(key, {})
+                    before, brought = active_decisions(person_decisions), written_by_bridge(person_decisions)
+                    decided = decide(known.get(key, PersonState()), facts.get(key, ()), catalogue, before, day, brought)
                     _compare(key, before.values(), decided.values(), gains, losses)
                 people += len(keys)
-                if len(keys) < STEP:
+                if len(keys) < PEOPLE_PER_PAGE:
                     break
                 after = keys[-1][1]
         return {
             "people_looked_at": people,
-            "people": {way: {"gain": _people(gains, way), "lose": _people(losses, way)} for way in WAYS},
+            "people": {direction: {"gain": _count_people(gains, direction), "lose": _count_people(losses, direction)} for direction in DIRECTIONS},
             "changes": _as_json(gains, losses, limit),
         }
 
@@ -78,25 +78,25 @@ def _compare(
     gains: dict[Change, list[str]],
     losses: dict[Change, list[str]],
 ) -> None:
-    had, has = _effects(before), _effects(after)
-    for change in has - had:
+    old_effects, new_effects = _effects(before), _effects(after)
+    for change in new_effects - old_effects:
         gains[change].append(key[1])
-    for change in had - has:
+    for change in old_effects - new_effects:
         losses[change].append(key[1])
 
 
-def _people(changes: Mapping[Change, Iterable[str]], way: str) -> int:
+def _count_people(changes: Mapping[Change, Iterable[str]], direction: str) -> int:
     """Count the distinct people with changes in one direction."""
-    return len(set[str]().union(*(ids for change, ids in changes.items() if change[0] == way)))
+    return len(set[str]().union(*(ids for change, ids in changes.items() if change[0] == direction)))
 
 
 def _effects(decisions: Iterable[Decision]) -> set[Change]:
     """Return the effects of a person's decisions. Records that ESR already holds are not gains for ESR."""
-    ways = {"certification": "to-lms", "mirror": "to-lms", "to_esr": "to-esr", "evidence": "evidence"}
+    directions = {"certification": "to-lms", "mirror": "to-lms", "to_esr": "to-esr", "evidence": "evidence"}
     return {
-        (ways[one.verdict], one.competence_id, one.competence_name, one.certification)
-        for one in decisions
-        if one.verdict in ways
+        (directions[decision.verdict], decision.competence_id, decision.competence_name, decision.certification)
+        for decision in decisions
+        if decision.verdict in directions
     }
 
 

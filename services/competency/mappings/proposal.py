@@ -7,65 +7,65 @@ from typing import Any
 import msgspec
 
 from services.competency.compliance.targets import Target
-from services.competency.mappings.fitting import Fitting, Offer
+from services.competency.mappings.fitting import CertificationMatcher, CertificationOption
 from services.competency.meaning.catalogue import Catalogue, Definition
 
 
-def proposal_of(catalogue: Catalogue, seen: Iterable[str], people: Mapping[str, int], day: date) -> dict[str, Any]:
+def build_proposal(catalogue: Catalogue, completed_idnumbers: Iterable[str], people: Mapping[str, int], day: date) -> dict[str, Any]:
     """Return the certifications to choose from, and each unmapped competence with its best match.
 
     ``completed_idnumbers`` come from completions. ``people`` counts the holders of each competence, by ID. ``listed``
     in the result is whether the LMS reported its certifications.
     """
-    offers = _offers(catalogue, seen)
+    options = _list_options(catalogue, completed_idnumbers)
     return {
         "listed": catalogue.listed is not None,
-        "certifications": msgspec.to_builtins(offers),
-        "competences": _proposed(catalogue, offers, people, day),
+        "certifications": msgspec.to_builtins(options),
+        "competences": _propose_matches(catalogue, options, people, day),
     }
 
 
-def _offers(catalogue: Catalogue, seen: Iterable[str]) -> list[Offer]:
+def _list_options(catalogue: Catalogue, completed_idnumbers: Iterable[str]) -> list[CertificationOption]:
     """Return the certifications that the LMS lists, or else those known from completions and mappings."""
     if catalogue.listed is not None:
-        return [Offer(one.idnumber, one.name, one.active_period) for _, one in sorted(catalogue.listed.items())]
-    return [Offer(name) for name in sorted({*seen, *(row.certification for row in catalogue.said.mappings)})]
+        return [CertificationOption(certification.idnumber, certification.name, certification.active_period) for _, certification in sorted(catalogue.listed.items())]
+    return [CertificationOption(name) for name in sorted({*completed_idnumbers, *(row.certification for row in catalogue.mapping_set.mappings)})]
 
 
-def _proposed(catalogue: Catalogue, offers: list[Offer], people: Mapping[str, int], day: date) -> list[dict[str, Any]]:
+def _propose_matches(catalogue: Catalogue, options: list[CertificationOption], people: Mapping[str, int], day: date) -> list[dict[str, Any]]:
     """Return the CSTF competences, then others that someone holds or that match a certification's name.
 
     An ended competence is included while people hold it, but only towards the LMS, as ESR no longer accepts it.
     """
-    current = [one for one in catalogue.definitions.values() if one.runs(day) or people.get(one.competence_id)]
-    fitting = Fitting(offers, current)
-    found: list[dict[str, Any]] = []
-    for one in sorted(current, key=_order):
-        if catalogue.rows_of(one):
+    current = [definition for definition in catalogue.definitions.values() if definition.is_current_on(day) or people.get(definition.competence_id)]
+    matcher = CertificationMatcher(options, current)
+    proposals: list[dict[str, Any]] = []
+    for definition in sorted(current, key=_sort_key):
+        if catalogue.rows_for(definition):
             continue
-        fit, held = fitting.of(one), people.get(one.competence_id, 0)
-        if one.skill or held or fit.certification:
+        match, holders = matcher.best_match(definition), people.get(definition.competence_id, 0)
+        if definition.skill or holders or match.certification:
             # A non-CSTF competence goes to ESR only if the trust has listed it.
-            both = one.skill is not None and one.runs(day)
-            said = {"certification": fit.certification, "sure": fit.sure, "reason": fit.reason, "others": fit.others}
-            told = {"people": held, "direction": "both" if both else "to-lms", "ended": not one.runs(day)}
-            found.append({**_told(one, fitting), **told, **said})
-    return found
+            both = definition.skill is not None and definition.is_current_on(day)
+            match_fields = {"certification": match.certification, "sure": match.sure, "reason": match.reason, "others": match.others}
+            usage_fields = {"people": holders, "direction": "both" if both else "to-lms", "ended": not definition.is_current_on(day)}
+            proposals.append({**_describe(definition, matcher), **usage_fields, **match_fields})
+    return proposals
 
 
-def _order(one: Definition) -> tuple[Any, ...]:
-    skill = one.skill
-    return (skill is None, *(skill.kind if skill else ()), one.competence_name, one.competence_id)
+def _sort_key(definition: Definition) -> tuple[Any, ...]:
+    skill = definition.skill
+    return (skill is None, *(skill.kind if skill else ()), definition.competence_name, definition.competence_id)
 
 
-def _told(one: Definition, fitting: Fitting) -> dict[str, Any]:
+def _describe(definition: Definition, matcher: CertificationMatcher) -> dict[str, Any]:
     """Return a competence's display fields. The level is shown only if the subject has several."""
-    skill = one.skill
-    level = skill.level if skill and len(fitting.levels_of(skill.subject)) > 1 else ""
+    skill = definition.skill
+    level = skill.level if skill and len(matcher.levels_of(skill.subject)) > 1 else ""
     title = Target(skill.subject, level, skill.topic).title if skill else ""
     return {
-        "competence_id": one.competence_id,
-        "competence": one.competence_name,
+        "competence_id": definition.competence_id,
+        "competence": definition.competence_name,
         "subject": title,
         "period": skill.period if skill else "",
     }

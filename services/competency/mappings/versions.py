@@ -9,7 +9,7 @@ from sqlalchemy import Row, func, insert, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import MAPPING_ACTIONS, MAPPING_STATE, MAPPING_VERSIONS
-from shared.config.mappings import MappingSet, as_json
+from shared.config.mappings import MappingSet, mappings_to_json
 from shared.db.bulk import build_bulk_insert
 from shared.service.credentials import describe_credential
 
@@ -18,7 +18,7 @@ BRIDGE_YAML: Final = 0
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class ActiveMappingVersion:
     """A trust's active version, and any version scheduled for a later date."""
 
     version: int
@@ -26,73 +26,73 @@ class Standing:
     next_on: date | None = None
 
 
-async def hold(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, int]:
+async def lock_shared(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, int]:
     """Return each trust's active version, locked against changes until the transaction ends.
 
     A transaction that applies a new version therefore sees, and re-derives, everyone derived under the old one.
     """
-    wanted = {"vpds": sorted(set(vpds))}
-    found = {row.vpd: row.version for row in await connection.execute(_HOLD, wanted)}
-    if len(found) < len(wanted["vpds"]):
-        await connection.execute(_FIRST, {"vpd": wanted["vpds"]})
-        found = {row.vpd: row.version for row in await connection.execute(_HOLD, wanted)}
-    return found
+    params = {"vpds": sorted(set(vpds))}
+    versions = {row.vpd: row.version for row in await connection.execute(_LOCK_SHARED, params)}
+    if len(versions) < len(params["vpds"]):
+        await connection.execute(_ENSURE_STATE, {"vpd": params["vpds"]})
+        versions = {row.vpd: row.version for row in await connection.execute(_LOCK_SHARED, params)}
+    return versions
 
 
-async def lock(connection: AsyncConnection, vpd: str) -> Standing:
+async def lock_exclusive(connection: AsyncConnection, vpd: str) -> ActiveMappingVersion:
     """Lock a trust's version, waiting for derivations in progress, and return it."""
-    await connection.execute(_FIRST, {"vpd": [vpd]})
+    await connection.execute(_ENSURE_STATE, {"vpd": [vpd]})
     query = select(MAPPING_STATE).where(MAPPING_STATE.c.vpd == vpd).with_for_update()
     row = (await connection.execute(query)).one()
-    return Standing(row.version, row.next_version, row.next_on)
+    return ActiveMappingVersion(row.version, row.next_version, row.next_on)
 
 
-async def standing(connection: AsyncConnection, vpd: str) -> Standing:
+async def get_active(connection: AsyncConnection, vpd: str) -> ActiveMappingVersion:
     """Return a trust's active version without locking."""
     row = (await connection.execute(select(MAPPING_STATE).where(MAPPING_STATE.c.vpd == vpd))).first()
-    return Standing(row.version, row.next_version, row.next_on) if row else Standing(BRIDGE_YAML)
+    return ActiveMappingVersion(row.version, row.next_version, row.next_on) if row else ActiveMappingVersion(BRIDGE_YAML)
 
 
-async def stand(connection: AsyncConnection, vpd: str, now: Standing) -> None:
+async def set_active(connection: AsyncConnection, vpd: str, active: ActiveMappingVersion) -> None:
     """Set the active version. The caller must have locked the trust's row."""
-    said = {"version": now.version, "next_version": now.next_version, "next_on": now.next_on}
-    await connection.execute(update(MAPPING_STATE).where(MAPPING_STATE.c.vpd == vpd).values(said))
+    values = {"version": active.version, "next_version": active.next_version, "next_on": active.next_on}
+    await connection.execute(update(MAPPING_STATE).where(MAPPING_STATE.c.vpd == vpd).values(values))
 
 
-async def configured(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, Any]:
+async def load_configured(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, Any]:
     """Return the stored ``bridge.yaml`` mappings as JSON, for each trust that has them."""
     query = select(MAPPING_STATE.c.vpd, MAPPING_STATE.c.configured).where(MAPPING_STATE.c.vpd.in_(list(vpds)))
     return {row.vpd: row.configured for row in await connection.execute(query) if row.configured is not None}
 
 
-async def configure(connection: AsyncConnection, vpd: str, said: MappingSet) -> None:
+async def save_configured(connection: AsyncConnection, vpd: str, mappings: MappingSet) -> None:
     """Store the ``bridge.yaml`` mappings. The caller must have locked the trust's row."""
-    mine = MAPPING_STATE.c.vpd == vpd
-    await connection.execute(update(MAPPING_STATE).where(mine).values(configured=as_json(said)))
+    condition = MAPPING_STATE.c.vpd == vpd
+    await connection.execute(update(MAPPING_STATE).where(condition).values(configured=mappings_to_json(mappings)))
 
 
-async def begin(connection: AsyncConnection, day: date) -> list[str]:
+async def list_due_trusts(connection: AsyncConnection, day: date) -> list[str]:
     """Return the trusts with a version scheduled on or before ``day``."""
     query = select(MAPPING_STATE.c.vpd).where(MAPPING_STATE.c.next_on <= day).order_by(MAPPING_STATE.c.vpd)
     return list(await connection.scalars(query))
 
 
-async def version(connection: AsyncConnection, vpd: str, number: int) -> Row[Any] | None:
+async def get_version(connection: AsyncConnection, vpd: str, number: int) -> Row[Any] | None:
     """Return one version as stored, or None."""
     query = select(MAPPING_VERSIONS).where(MAPPING_VERSIONS.c.vpd == vpd, MAPPING_VERSIONS.c.version == number)
     return (await connection.execute(query)).first()
 
 
-async def draft(connection: AsyncConnection, vpd: str) -> Row[Any] | None:
+async def get_draft(connection: AsyncConnection, vpd: str) -> Row[Any] | None:
     """Return the draft of a trust, or None; there is one at most."""
     query = select(MAPPING_VERSIONS).where(MAPPING_VERSIONS.c.vpd == vpd, MAPPING_VERSIONS.c.state == "draft")
     return (await connection.execute(query)).first()
 
 
-async def add(
+async def add_version(
     connection: AsyncConnection,
     vpd: str,
-    said: MappingSet,
+    mappings: MappingSet,
     *,
     state: str,
     base: int,
@@ -103,18 +103,18 @@ async def add(
     """Store a new version under the next number and return it; the caller has locked the trust's row."""
     highest = select(func.coalesce(func.max(MAPPING_VERSIONS.c.version), 0)).where(MAPPING_VERSIONS.c.vpd == vpd)
     number: int = (await connection.execute(highest)).scalar_one() + 1
-    row = {"vpd": vpd, "version": number, "state": state, "base": base, "content": as_json(said)}
+    row = {"vpd": vpd, "version": number, "state": state, "base": base, "content": mappings_to_json(mappings)}
     await connection.execute(insert(MAPPING_VERSIONS).values(row | {"who": who, "why": why, "at": at}))
     return number
 
 
-async def change(connection: AsyncConnection, vpd: str, number: int, **values: Any) -> None:  # noqa: ANN401 - columns
+async def update_version(connection: AsyncConnection, vpd: str, number: int, **values: Any) -> None:  # noqa: ANN401 - columns
     """Change columns of a version."""
-    mine = (MAPPING_VERSIONS.c.vpd == vpd) & (MAPPING_VERSIONS.c.version == number)
-    await connection.execute(update(MAPPING_VERSIONS).where(mine).values(values))
+    condition = (MAPPING_VERSIONS.c.vpd == vpd) & (MAPPING_VERSIONS.c.version == number)
+    await connection.execute(update(MAPPING_VERSIONS).where(condition).values(values))
 
 
-async def note(
+async def record_action(
     connection: AsyncConnection, vpd: str, action: str, number: int, who: str, why: str, at: datetime
 ) -> None:
     """Record an action on a version in the audit history."""
@@ -122,7 +122,7 @@ async def note(
     await connection.execute(insert(MAPPING_ACTIONS).values(row))
 
 
-async def history(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[dict[str, Any]]:
+async def list_history(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[dict[str, Any]]:
     """Return the audit history, newest first."""
     query = select(MAPPING_ACTIONS).where(MAPPING_ACTIONS.c.vpd == vpd).order_by(MAPPING_ACTIONS.c.id.desc())
     return [
@@ -138,10 +138,10 @@ async def history(connection: AsyncConnection, vpd: str, limit: int = 1000) -> l
     ]
 
 
-_HOLD: Final = text(
+_LOCK_SHARED: Final = text(
     "SELECT vpd, version FROM competency.mapping_state WHERE vpd = ANY(CAST(:vpds AS text[])) ORDER BY vpd FOR SHARE"
 )
 
-_FIRST: Final = build_bulk_insert(
+_ENSURE_STATE: Final = build_bulk_insert(
     MAPPING_STATE, ("vpd",), expressions={"version": "0"}, sort=True, on_conflict="ignore"
 )

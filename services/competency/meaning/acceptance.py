@@ -9,13 +9,13 @@ from datetime import date
 
 import msgspec
 
-from shared.config.mappings import Acceptance, Source
+from shared.config.mappings import Acceptance, TrainingSource
 
 
-class Learning(msgspec.Struct, frozen=True, gc=False):
+class LearningOrigin(msgspec.Struct, frozen=True, gc=False):
     """The origin of an achievement."""
 
-    source: Source
+    source: TrainingSource
     age_months: int = 0
     """Whole months from achievement to hire; 0 for a trust's own learning, and for an applicant not hired yet."""
 
@@ -26,18 +26,18 @@ class Learning(msgspec.Struct, frozen=True, gc=False):
         return accepted.max_age_months is None or self.age_months <= accepted.max_age_months
 
 
-def learning_of(achieved: date, last_update: str, state: str, hire_date: str) -> Learning:
+def determine_origin(achieved: date, last_update: str, state: str, hire_date: str) -> LearningOrigin:
     """Return an achievement's origin. A record without ``last_update`` counts as transferred before the hire."""
     if not hire_date:
-        return Learning("brought_before_hire" if state == "applicant" else "own")
+        return LearningOrigin("brought_before_hire" if state == "applicant" else "own")
     hired = date.fromisoformat(hire_date)
     if achieved >= hired:
-        return Learning("own")
+        return LearningOrigin("own")
     written = last_update[:10]
-    source: Source = "brought_after_hire" if written >= hire_date else "brought_before_hire"
-    return Learning(source, _months(achieved, hired))
+    source: TrainingSource = "brought_after_hire" if written >= hire_date else "brought_before_hire"
+    return LearningOrigin(source, _whole_months(achieved, hired))
 
 
-def _months(start: date, end: date) -> int:
+def _whole_months(start: date, end: date) -> int:
     """Count whole months between two dates. A month is complete on the same day of the next month."""
     return (end.year - start.year) * 12 + end.month - start.month - (end.day < start.day)

@@ -14,12 +14,12 @@ Verdict = Literal[
 ]  # fmt: skip
 """``older``: ESR or the LMS holds a newer record that takes precedence, so this one is not published."""
 
-PARKED: Final[dict[str, Fate]] = {
+PARKED_OUTCOMES: Final[dict[str, Fate]] = {
     "parked_person": Fate.PARKED_PERSON_UNKNOWN,
     "parked_competence": Fate.PARKED_COMPETENCE_UNKNOWN,
 }
 
-IGNORED: Final[dict[str, Fate]] = {
+IGNORED_OUTCOMES: Final[dict[str, Fate]] = {
     "held_by_esr": Fate.IGNORED_HELD_BY_ESR,
     "unmapped": Fate.IGNORED_UNMAPPED_CERTIFICATION,
     "not_for_esr": Fate.IGNORED_NOT_USED,
@@ -59,7 +59,7 @@ class Decision(msgspec.Struct, frozen=True, gc=False):
         return (self.source, self.key)
 
     @property
-    def mirrored(self) -> tuple[str, str]:
+    def mirror_key(self) -> tuple[str, str]:
         """The competence and date of an achievement that the LMS also holds. ESR may hold several copies."""
         return (self.competence_id, self.completed_at)
 
@@ -72,11 +72,11 @@ class Decision(msgspec.Struct, frozen=True, gc=False):
         )  # fmt: skip
 
 
-Before = Mapping[tuple[str, str], Decision]
+PreviousDecisions = Mapping[tuple[str, str], Decision]
 """Earlier decisions of one person by identity."""
 
 
-class Known(msgspec.Struct, frozen=True, gc=False):
+class PersonState(msgspec.Struct, frozen=True, gc=False):
     """A person's state from the ``people`` service. Both fields are empty until it is received."""
 
     state: str = ""

@@ -3,24 +3,24 @@
 from dataclasses import dataclass
 from datetime import date
 
-from services.competency.meaning.standing import Standing
+from services.competency.meaning.standing import CertificationStatus
 from services.competency.renewal.esr import Expiry
 from services.competency.renewal.periods import midnight, uk_day
-from services.competency.renewal.predict import Action, Held, Step, Upload, predict
-from services.competency.renewal.totara import Renewal
-from services.competency.renewal.warn import Code, warnings
+from services.competency.renewal.predict import UploadAction, TotaraCertificationState, HourlyTransition, UploadRow, predict_state
+from services.competency.renewal.totara import RenewalRules
+from services.competency.renewal.warn import RenewalCode, upload_warnings
 
 
 @dataclass(frozen=True, slots=True)
-class Foretold:
+class UploadPrediction:
     """The code and reason if the LMS would lose the achievement (otherwise empty), and any warnings."""
 
-    lost: str = ""
+    loss_code: str = ""
     reason: str = ""
     warnings: tuple[str, ...] = ()
 
 
-def foretell(achieved: date, esr: Expiry, stands: Standing, renewal: Renewal | None, day: date) -> Foretold:
+def predict_upload(achieved: date, esr_expiry: Expiry, status: CertificationStatus, renewal: RenewalRules | None, day: date) -> UploadPrediction:
     """Predict the result of certifying an achievement in the LMS on the business ``day``.
 
     An expired achievement is lost: Totara certifies and expires it within the hour, and a Moodle rating would wrongly
@@ -28,25 +28,25 @@ def foretell(achieved: date, esr: Expiry, stands: Standing, renewal: Renewal | N
     so it is lost only for them. The expiry date is the last valid day.
     """
     if renewal is None:
-        if esr.day is not None and esr.day < day:
-            return Foretold("run_out", f"it ran out on {esr.day}")
-        return Foretold()
-    held = stands.held or Held()
-    due = midnight(stands.due_on) if stands.due_on else None
-    upload, now = Upload(Action.CERTIFY_IF_NEWER, midnight(achieved), due), midnight(day)
-    outcome = predict(held, renewal, upload, now)
-    if Step.EXPIRED in outcome.steps and outcome.held.due:
-        return Foretold("run_out", f"the LMS would show that it ran out on {uk_day(outcome.held.due)}")
-    if Step.WINDOW_OPENED in outcome.steps and stands.certified:
-        return Foretold("window_open", "its window has opened: the LMS would reset the learner's progress")
-    found = warnings(held, renewal, upload, now, esr)
-    return Foretold(warnings=tuple(f"{one.code} {one.sentence}" for one in found))
+        if esr_expiry.day is not None and esr_expiry.day < day:
+            return UploadPrediction("run_out", f"it ran out on {esr_expiry.day}")
+        return UploadPrediction()
+    state = status.totara_state or TotaraCertificationState()
+    due = midnight(status.due_on) if status.due_on else None
+    upload, now = UploadRow(UploadAction.CERTIFY_IF_NEWER, midnight(achieved), due), midnight(day)
+    outcome = predict_state(state, renewal, upload, now)
+    if HourlyTransition.EXPIRED in outcome.steps and outcome.record.due:
+        return UploadPrediction("run_out", f"the LMS would show that it ran out on {uk_day(outcome.record.due)}")
+    if HourlyTransition.WINDOW_OPENED in outcome.steps and status.certified:
+        return UploadPrediction("window_open", "its window has opened: the LMS would reset the learner's progress")
+    predicted = upload_warnings(state, renewal, upload, now, esr_expiry)
+    return UploadPrediction(warnings=tuple(f"{warning.code} {warning.message}" for warning in predicted))
 
 
-def apart_now(esr: Expiry, shown: date | None) -> tuple[str, ...]:
+def expiry_mismatch_warnings(esr_expiry: Expiry, lms_expiry: date | None) -> tuple[str, ...]:
     """Return a warning if ESR and the LMS show different expiry dates for the same training."""
-    if not esr.known or esr.day is None or shown is None or esr.day == shown:
+    if not esr_expiry.known or esr_expiry.day is None or lms_expiry is None or esr_expiry.day == lms_expiry:
         return ()
-    days = abs((shown - esr.day).days)
-    apart = "1 day" if days == 1 else f"{days} days"
-    return (f"{Code.DATES_DIFFER} {apart} apart: the LMS shows {shown}, ESR {esr.day} ({esr.reason}).",)
+    days = abs((lms_expiry - esr_expiry.day).days)
+    gap = "1 day" if days == 1 else f"{days} days"
+    return (f"{RenewalCode.DATES_DIFFER} {gap} apart: the LMS shows {lms_expiry}, ESR {esr_expiry.day} ({esr_expiry.reason}).",)

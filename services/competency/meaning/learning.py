@@ -7,7 +7,7 @@ import msgspec
 
 from shared.clock import LONDON
 
-Standing = Literal["assigned", "certified", "window-open", "expired", "history", "gone"]
+ReportStatus = Literal["assigned", "certified", "window-open", "expired", "history", "gone"]
 """A certification's status in the LMS report. ``gone`` means the report no longer has the row."""
 
 
@@ -44,15 +44,15 @@ class Completion(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """Whether the LMS has withdrawn the completion. It then counts nowhere, and ESR is asked to remove it."""
 
     @property
-    def moment(self) -> datetime:
+    def local_time(self) -> datetime:
         """The completion time in UK local time. A naive timestamp is already local."""
-        said = self.completed_at
-        return said if said.tzinfo is None else said.astimezone(LONDON)
+        timestamp = self.completed_at
+        return timestamp if timestamp.tzinfo is None else timestamp.astimezone(LONDON)
 
     @property
     def day(self) -> date:
         """The UK completion date. Raises OverflowError if it is out of range; see ``has_day``."""
-        return self.moment.date()
+        return self.local_time.date()
 
     @property
     def has_day(self) -> bool:
@@ -73,7 +73,7 @@ class ReportRow(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     user_idnumber: str
     certification_idnumber: str
-    status: Standing = "certified"
+    status: ReportStatus = "certified"
     completed_at: datetime | None = None
     expires_on: date | None = None
     window_opens_on: date | None = None

@@ -11,20 +11,20 @@ from datetime import date, datetime
 from typing import Final
 
 from services.competency.meaning.learning import Completion, ReportRow
-from services.competency.renewal.periods import instant, midnight, uk_day
-from services.competency.renewal.predict import Held, State
+from services.competency.renewal.periods import to_utc, midnight, uk_day
+from services.competency.renewal.predict import TotaraCertificationState, TotaraStatus
 from shared.facts import Version
 
 _STATES: Final = {
-    "assigned": State.ASSIGNED,
-    "certified": State.CERTIFIED,
-    "window-open": State.WINDOW_OPEN,
-    "expired": State.EXPIRED,
+    "assigned": TotaraStatus.ASSIGNED,
+    "certified": TotaraStatus.CERTIFIED,
+    "window-open": TotaraStatus.WINDOW_OPEN,
+    "expired": TotaraStatus.EXPIRED,
 }
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class CertificationStatus:
     """A person's status for one certification.
 
     ``row`` is the newest report row, if any. ``days`` holds the UK dates of all known completions. ``last_expiry`` is
@@ -34,8 +34,8 @@ class Standing:
     row: ReportRow | None = None
     days: frozenset[date] = frozenset()
     last_expiry: date | None = None
-    moments: frozenset[tuple[datetime, date | None]] = field(default=frozenset())
-    taken_back: frozenset[date] = field(default=frozenset())
+    completions: frozenset[tuple[datetime, date | None]] = field(default=frozenset())
+    withdrawn_days: frozenset[date] = field(default=frozenset())
     """UK dates of completions that the LMS has withdrawn."""
 
     @property
@@ -55,60 +55,60 @@ class Standing:
 
     def expiry_of(self, day: date) -> date | None:
         """Return the LMS's expiry for the completion on ``day``, or None."""
-        shown = [ends for at, ends in self.moments if ends is not None and uk_day(at) == day]
-        return max(shown, default=None)
+        expiries = [expiry for at, expiry in self.completions if expiry is not None and uk_day(at) == day]
+        return max(expiries, default=None)
 
     @property
-    def held(self) -> Held | None:
+    def totara_state(self) -> TotaraCertificationState | None:
         """The known state in Totara, or None if there is no report row."""
         row = self.row
         if row is None or row.status not in _STATES:
             return None
-        history = frozenset((instant(at), midnight(ends)) for at, ends in self.moments if ends is not None)
+        history = frozenset((to_utc(at), midnight(expiry)) for at, expiry in self.completions if expiry is not None)
         if not self.certified or row.completed_at is None or row.expires_on is None:
             due = midnight(self.last_expiry) if self.last_expiry else None
-            state = _STATES[row.status] if not self.certified else State.ASSIGNED
-            return Held(state, due=due, history=history)
-        done, ends = instant(row.completed_at), midnight(row.expires_on)
-        opens = midnight(row.window_opens_on) if row.window_opens_on else done
-        return Held(
+            state = _STATES[row.status] if not self.certified else TotaraStatus.ASSIGNED
+            return TotaraCertificationState(state, due=due, history=history)
+        completed, expiry = to_utc(row.completed_at), midnight(row.expires_on)
+        opens = midnight(row.window_opens_on) if row.window_opens_on else completed
+        return TotaraCertificationState(
             _STATES[row.status],
-            completed=done,
-            expires=ends,
+            completed=completed,
+            expires=expiry,
             window_opens=opens,
-            baseline=ends,
-            due=ends,
-            history=history - {(done, ends)},
+            baseline=expiry,
+            due=expiry,
+            history=history - {(completed, expiry)},
         )
 
 
-NOWHERE: Final = Standing()
+NO_STATUS: Final = CertificationStatus()
 
 
-def standings(
+def certification_statuses(
     completions: Iterable[Completion],
     rows: Iterable[tuple[Version, ReportRow]],
-    taken_back: Iterable[Completion] = (),
-) -> Mapping[str, Standing]:
+    withdrawn_completions: Iterable[Completion] = (),
+) -> Mapping[str, CertificationStatus]:
     """Return a person's status for each certification that the LMS has reported."""
     withdrawn: dict[str, set[date]] = defaultdict(set)
-    for completion in taken_back:
+    for completion in withdrawn_completions:
         withdrawn[completion.certification_idnumber].add(completion.day)
     newest: dict[str, tuple[Version, ReportRow]] = {}
     for version, row in rows:
         before = newest.get(row.certification_idnumber)
         if row.status != "history" and (before is None or before[0].order < version.order):
             newest[row.certification_idnumber] = (version, row)
-    told: dict[str, list[Completion]] = defaultdict(list)
+    by_certification: dict[str, list[Completion]] = defaultdict(list)
     for completion in completions:
-        told[completion.certification_idnumber].append(completion)
+        by_certification[completion.certification_idnumber].append(completion)
     return {
-        one: Standing(
-            newest[one][1] if one in newest else None,
-            frozenset(completion.day for completion in told[one]),
-            max((completion.expires_on for completion in told[one] if completion.expires_on), default=None),
-            frozenset((completion.completed_at, completion.expires_on) for completion in told[one]),
-            frozenset(withdrawn[one]),
+        certification: CertificationStatus(
+            newest[certification][1] if certification in newest else None,
+            frozenset(completion.day for completion in by_certification[certification]),
+            max((completion.expires_on for completion in by_certification[certification] if completion.expires_on), default=None),
+            frozenset((completion.completed_at, completion.expires_on) for completion in by_certification[certification]),
+            frozenset(withdrawn[certification]),
         )
-        for one in {*newest, *told, *withdrawn}
+        for certification in {*newest, *by_certification, *withdrawn}
     }

@@ -12,14 +12,14 @@ import msgspec
 from msgspec.structs import replace
 
 from services.competency.meaning.catalogue import Catalogue, Definition
-from services.competency.meaning.decision import Before, Decision, Known, Verdict
+from services.competency.meaning.decision import PreviousDecisions, Decision, PersonState, Verdict
 from services.competency.meaning.learning import Completion
-from shared.config.mappings import Row
+from shared.config.mappings import MappingRow
 from shared.events import NON_STAFF_PREFIX
 from shared.facts import Fact
 
 
-class InEsr(msgspec.Struct, frozen=True, gc=False):
+class EsrAchievement(msgspec.Struct, frozen=True, gc=False):
     """An ESR achievement's date and last valid day. None means it never expires or the expiry is unknown."""
 
     day: date
@@ -30,24 +30,24 @@ class InEsr(msgspec.Struct, frozen=True, gc=False):
         return self.day <= day and (self.until is None or day <= self.until)
 
 
-Held = Mapping[str, Sequence[InEsr]]
+EsrAchievements = Mapping[str, Sequence[EsrAchievement]]
 """A person's ESR achievements by competence ID."""
 
 
-Brought = Mapping[str, Collection[str]]
+WrittenByBridge = Mapping[str, Collection[str]]
 """ISO dates of the achievements that the bridge wrote to the LMS, by certification."""
 
-NOTHING_BROUGHT: Final[Brought] = {}
+NOTHING_WRITTEN: Final[WrittenByBridge] = {}
 
 
 def decide_completion(
-    person: Known,
+    person: PersonState,
     fact: Fact,
     completion: Completion,
     catalogue: Catalogue,
-    held: Held,
-    before: Before,
-    brought: Brought = NOTHING_BROUGHT,
+    in_esr: EsrAchievements,
+    before: PreviousDecisions,
+    brought: WrittenByBridge = NOTHING_WRITTEN,
 ) -> list[Decision]:
     """Decide on a completion in the LMS."""
     key, certification = completion.key, completion.certification_idnumber
@@ -55,59 +55,59 @@ def decide_completion(
         return [Decision("lms", key, "parked_person", fact.version)]
     if fact.owner.startswith(NON_STAFF_PREFIX):  # ESR has no record of them, whatever their current state
         return [Decision("lms", key, "not_staff", fact.version, certification=certification)]
-    told = {
-        known.removeprefix(f"{key}|"): one
-        for (source, known), one in before.items()
-        if source == "lms" and one.verdict == "to_esr" and known.startswith(f"{key}|")
+    already_sent = {
+        previous_key.removeprefix(f"{key}|"): decision
+        for (source, previous_key), decision in before.items()
+        if source == "lms" and decision.verdict == "to_esr" and previous_key.startswith(f"{key}|")
     }
-    sent = {one.competence_id for one in told.values()}
-    competences: dict[str, tuple[Row | None, Definition | None]] = {
+    sent = {decision.competence_id for decision in already_sent.values()}
+    competences: dict[str, tuple[MappingRow | None, Definition | None]] = {
         row.said: (row, definition)
-        for row, definition in catalogue.competences(certification, completion.day)
-        if row.said in told or definition is None or definition.competence_id not in sent
+        for row, definition in catalogue.competences_for(certification, completion.day)
+        if row.said in already_sent or definition is None or definition.competence_id not in sent
     }
-    for name, one in told.items():  # a changed mapping or name does not withdraw what was sent
+    for name, decision in already_sent.items():  # a changed mapping or name does not withdraw what was sent
         row, definition = competences.get(name, (None, None))
-        competences[name] = (row, catalogue.find(one.competence_id, one.competence_name) or definition)
+        competences[name] = (row, catalogue.find(decision.competence_id, decision.competence_name) or definition)
     if not competences:
-        verdict: Verdict = "not_for_esr" if catalogue.knows(certification, completion.day) else "unmapped"
+        verdict: Verdict = "not_for_esr" if catalogue.is_mapped(certification, completion.day) else "unmapped"
         return [Decision("lms", key, verdict, fact.version, certification=certification)]
     decided = [
-        _as_competence(f"{key}|{name}", fact, completion, mapped, catalogue, held, before)
+        _decide_competence(f"{key}|{name}", fact, completion, mapped, catalogue, in_esr, before)
         for name, mapped in competences.items()
     ]
     if completion.day.isoformat() not in brought.get(certification, ()):
         return decided
     reason = "the bridge brought it to the LMS from ESR"
     return [
-        replace(one, verdict="held_by_esr", why="brought", reason=reason)
-        if one.verdict == "to_esr" and one.key.removeprefix(f"{key}|") not in told
-        else one
-        for one in decided
+        replace(decision, verdict="held_by_esr", why="brought", reason=reason)
+        if decision.verdict == "to_esr" and decision.key.removeprefix(f"{key}|") not in already_sent
+        else decision
+        for decision in decided
     ]
 
 
-def _as_competence(
+def _decide_competence(
     key: str,
     fact: Fact,
     completion: Completion,
-    mapped: tuple[Row | None, Definition | None],
+    mapped: tuple[MappingRow | None, Definition | None],
     catalogue: Catalogue,
-    held: Held,
-    before: Before,
+    in_esr: EsrAchievements,
+    before: PreviousDecisions,
 ) -> Decision:
     """Decide on a completion for one competence. With no mapping it was sent earlier, and keeps that expiry."""
     row, definition = mapped
-    said = before.get(("lms", key))
+    previous = before.get(("lms", key))
     if definition is None:
-        need = row.said if row else said.competence_id if said else ""
+        need = row.said if row else previous.competence_id if previous else ""
         return Decision("lms", key, "parked_competence", fact.version, need=need)
     if row is not None:
         expiry = catalogue.expiry(row, definition, completion.day, completion.expires_on)
         expires_on, reason = expiry.day.isoformat() if expiry.day else "", expiry.reason
     else:
-        expires_on, reason = (said.expires_on, said.reason) if said else ("", "")
-    told = Decision(
+        expires_on, reason = (previous.expires_on, previous.reason) if previous else ("", "")
+    outgoing = Decision(
         "lms",
         key,
         "to_esr",
@@ -117,27 +117,27 @@ def _as_competence(
         competence_name=definition.competence_name,
         achieved_on=completion.day.isoformat(),
         expires_on=expires_on,
-        completed_at=completion.moment.isoformat(),
+        completed_at=completion.local_time.isoformat(),
         method=completion.method,
         course=completion.course_idnumber,
         reason=reason,
     )
-    if said is not None and said.verdict in ("to_esr", "removed"):  # ESR's record may be the one that we sent
-        return told
-    code, reason = _held_already(completion.day, held.get(definition.competence_id, ()), catalogue)
-    return replace(told, verdict="held_by_esr", why=code, reason=reason) if code else told
+    if previous is not None and previous.verdict in ("to_esr", "removed"):  # ESR's record may be the one that we sent
+        return outgoing
+    code, reason = _reason_not_to_send(completion.day, in_esr.get(definition.competence_id, ()), catalogue)
+    return replace(outgoing, verdict="held_by_esr", why=code, reason=reason) if code else outgoing
 
 
-def _held_already(day: date, held: Sequence[InEsr], catalogue: Catalogue) -> tuple[str, str]:
+def _reason_not_to_send(day: date, in_esr: Sequence[EsrAchievement], catalogue: Catalogue) -> tuple[str, str]:
     """Return the code and reason for not sending a completion to ESR. Both are empty if it should be sent."""
-    dates = catalogue.said.dates
-    near = timedelta(days=dates.same_within_days)
-    for one in held:
-        if abs(one.day - day) <= near:
-            return "same", f"ESR holds it as achieved on {one.day}"
+    dates = catalogue.mapping_set.dates
+    tolerance = timedelta(days=dates.same_within_days)
+    for achievement in in_esr:
+        if abs(achievement.day - day) <= tolerance:
+            return "same", f"ESR holds it as achieved on {achievement.day}"
     if dates.when_they_differ == "lms":
         return "", ""
-    newest = max(held, key=lambda one: one.day, default=None)
+    newest = max(in_esr, key=lambda achievement: achievement.day, default=None)
     if newest is not None and newest.day > day:
         return "newer_in_esr", f"ESR holds a newer achievement on {newest.day}"
     if dates.when_they_differ == "esr" and newest is not None and newest.covers(day):
@@ -145,28 +145,28 @@ def _held_already(day: date, held: Sequence[InEsr], catalogue: Catalogue) -> tup
     return "", ""
 
 
-def tell_once(decisions: Sequence[Decision], before: Before, near: int) -> list[Decision]:
+def deduplicate_for_esr(decisions: Sequence[Decision], before: PreviousDecisions, tolerance_days: int) -> list[Decision]:
     """Send a completion to ESR only once when several certifications map to the same competence.
 
     One module may count towards two such certifications. A completion sent earlier takes precedence.
     """
 
-    def order(one: Decision) -> tuple[bool, str]:
-        said = before.get(one.identity)
-        return (said is None or said.verdict != "to_esr", one.key)
+    def order(decision: Decision) -> tuple[bool, str]:
+        previous = before.get(decision.identity)
+        return (previous is None or previous.verdict != "to_esr", decision.key)
 
-    told: dict[str, list[date]] = defaultdict(list)
-    found: list[Decision] = []
-    for one in sorted(decisions, key=order):
-        if one.verdict != "to_esr":
-            found.append(one)
+    sent_days: dict[str, list[date]] = defaultdict(list)
+    results: list[Decision] = []
+    for decision in sorted(decisions, key=order):
+        if decision.verdict != "to_esr":
+            results.append(decision)
             continue
-        day = date.fromisoformat(one.achieved_on)
-        same = [other for other in told[one.competence_id] if abs(other - day) <= timedelta(days=near)]
-        if same and order(one)[0]:
+        day = date.fromisoformat(decision.achieved_on)
+        same = [other for other in sent_days[decision.competence_id] if abs(other - day) <= timedelta(days=tolerance_days)]
+        if same and order(decision)[0]:
             reason = f"ESR is told of {same[0]} by another completion"
-            found.append(replace(one, verdict="held_by_esr", why="told", reason=reason))
+            results.append(replace(decision, verdict="held_by_esr", why="told", reason=reason))
         else:
-            told[one.competence_id].append(day)
-            found.append(one)
-    return found
+            sent_days[decision.competence_id].append(day)
+            results.append(decision)
+    return results

@@ -22,7 +22,7 @@ class DayRule(StrEnum):
     DAY_BEFORE = "day-before"
 
 
-class Counting(msgspec.Struct, frozen=True, gc=False):
+class ExpiryRules(msgspec.Struct, frozen=True, gc=False):
     """The date arithmetic of a trust's ESR. The defaults match the built-in profile."""
 
     months: MonthRule = MonthRule.LAST_DAY_STAYS
@@ -38,8 +38,8 @@ class Expiry(msgspec.Struct, frozen=True, gc=False):
 
 
 @functools.lru_cache(maxsize=16_384)  # batches repeat the same dates, and all arguments are immutable
-def by_esr(
-    achieved: date, frequency: int | None, units: str, competence_id: str, counting: Counting | None = None
+def expiry_from_esr(
+    achieved: date, frequency: int | None, units: str, competence_id: str, rules: ExpiryRules | None = None
 ) -> Expiry:
     """Return the expiry from an ESR definition's renewal period. Without a period it never expires.
 
@@ -47,43 +47,43 @@ def by_esr(
     range, ``known`` is false and the reason explains why.
     """
     try:
-        return _by_definition(achieved, frequency, units, competence_id, counting or Counting())
+        return _expiry_from_definition(achieved, frequency, units, competence_id, rules or ExpiryRules())
     except ConfigurationError:
         return Expiry(
             None, f"not known: the renewal period of ESR definition {competence_id} cannot be used", known=False
         )
 
 
-def _by_definition(achieved: date, frequency: int | None, units: str, competence_id: str, counting: Counting) -> Expiry:
+def _expiry_from_definition(achieved: date, frequency: int | None, units: str, competence_id: str, rules: ExpiryRules) -> Expiry:
     period = Period.parse(f"{frequency} {units}") if frequency else None
     if period is None:
         return Expiry(None, f"does not expire: ESR definition {competence_id} has no renewal period")
-    return _counted(achieved, period, f"by ESR definition {competence_id}", counting)
+    return _add_period(achieved, period, f"by ESR definition {competence_id}", rules)
 
 
-def by_local_period(
-    achieved: date, period: Period | None, certification: str, counting: Counting | None = None
+def expiry_from_local_period(
+    achieved: date, period: Period | None, certification: str, rules: ExpiryRules | None = None
 ) -> Expiry:
     """Return the expiry by the trust's own period for a certification; None means it does not expire."""
     if period is None:
         return Expiry(None, f"does not expire: the trust's rule for {certification} has no period")
-    return _counted(achieved, period, f"by the trust's rule for {certification}", counting or Counting())
+    return _add_period(achieved, period, f"by the trust's rule for {certification}", rules or ExpiryRules())
 
 
-def by_lms(expires: datetime | date, certification: str, day: DayRule = DayRule.SAME_DAY) -> Expiry:
+def expiry_from_lms(expires: datetime | date, certification: str, day: DayRule = DayRule.SAME_DAY) -> Expiry:
     """Return the UK date of the LMS's expiry. A naive timestamp is UK time."""
     shown = uk_day(expires) if isinstance(expires, datetime) else expires
-    return Expiry(_ruled(shown, day), f"the LMS shows {shown} for {certification}{_said(day)}")
+    return Expiry(_apply_day_rule(shown, day), f"the LMS shows {shown} for {certification}{_day_rule_suffix(day)}")
 
 
-def _counted(achieved: date, period: Period, source: str, counting: Counting) -> Expiry:
-    expires = _ruled(period.after(achieved, counting.months), counting.day)
-    return Expiry(expires, f"{period} from {achieved} {source}{_said(counting.day)}")
+def _add_period(achieved: date, period: Period, source: str, rules: ExpiryRules) -> Expiry:
+    expires = _apply_day_rule(period.after(achieved, rules.months), rules.day)
+    return Expiry(expires, f"{period} from {achieved} {source}{_day_rule_suffix(rules.day)}")
 
 
-def _ruled(anniversary: date, rule: DayRule) -> date:
+def _apply_day_rule(anniversary: date, rule: DayRule) -> date:
     return anniversary - timedelta(days=1) if rule is DayRule.DAY_BEFORE else anniversary
 
 
-def _said(rule: DayRule) -> str:
+def _day_rule_suffix(rule: DayRule) -> str:
     return ", the day before" if rule is DayRule.DAY_BEFORE else ""

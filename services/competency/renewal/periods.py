@@ -17,12 +17,12 @@ from shared.clock import LONDON
 from shared.errors import ConfigurationError
 
 #: Longest count that is read; with it no date of this century leaves the calendar.
-LONGEST: Final = 9999
+MAX_PERIOD_COUNT: Final = 9999
 
-_TEXT: Final = re.compile(r"^\s*(\d{1,4})\s+([A-Za-z]+)\s*$")
+_PERIOD_PATTERN: Final = re.compile(r"^\s*(\d{1,4})\s+([A-Za-z]+)\s*$")
 
 
-class Unit(StrEnum):
+class PeriodUnit(StrEnum):
     """The unit of a period."""
 
     DAY = "day"
@@ -47,12 +47,12 @@ class Period:
     """A count of days, weeks, months or years, at least one."""
 
     count: int
-    unit: Unit
+    unit: PeriodUnit
 
     def __post_init__(self) -> None:
         """Raise ConfigurationError unless the count is from 1 to ``MAX_PERIOD_COUNT``."""
-        if not 1 <= self.count <= LONGEST:
-            raise ConfigurationError(f"A period counts from 1 to {LONGEST}, not {self.count}.")
+        if not 1 <= self.count <= MAX_PERIOD_COUNT:
+            raise ConfigurationError(f"A period counts from 1 to {MAX_PERIOD_COUNT}, not {self.count}.")
 
     def __str__(self) -> str:
         return f"{self.count} {self.unit}{'' if self.count == 1 else 's'}"
@@ -65,38 +65,38 @@ class Period:
         """
         if not text.strip():
             return None
-        found = _TEXT.match(text)
-        name = found[2].lower().removesuffix("s") if found else ""
-        if found is None or name not in tuple(Unit):
+        match = _PERIOD_PATTERN.match(text)
+        name = match[2].lower().removesuffix("s") if match else ""
+        if match is None or name not in tuple(PeriodUnit):
             raise ConfigurationError("A period is a number and day, week, month or year, for example 3 year.")
-        return cls(int(found[1]), Unit(name)) if int(found[1]) else None
+        return cls(int(match[1]), PeriodUnit(name)) if int(match[1]) else None
 
     def after(self, day: date, rule: MonthRule = MonthRule.LAST_DAY_STAYS) -> date:
         """Return the day this period after ``day``. Raises ConfigurationError beyond the calendar."""
-        return _moved(day, self, 1, rule)
+        return _shift_date(day, self, 1, rule)
 
     def before(self, day: date, rule: MonthRule = MonthRule.LAST_DAY_STAYS) -> date:
         """Return the day this period before ``day``. Raises ConfigurationError beyond the calendar."""
-        return _moved(day, self, -1, rule)
+        return _shift_date(day, self, -1, rule)
 
 
-def plus(moment: datetime, period: Period, zone: ZoneInfo = LONDON) -> datetime:
+def add_period(timestamp: datetime, period: Period, zone: ZoneInfo = LONDON) -> datetime:
     """Add a period as PHP's ``strtotime`` does in ``zone``, and return the result in UTC.
 
     Wall-clock time is preserved across daylight saving changes. A skipped time moves forward an hour and a repeated
     time is the first. Raises ConfigurationError if the date is out of range.
     """
-    return _shifted(moment, period, 1, zone)
+    return _shift_timestamp(timestamp, period, 1, zone)
 
 
-def minus(moment: datetime, period: Period, zone: ZoneInfo = LONDON) -> datetime:
+def subtract_period(timestamp: datetime, period: Period, zone: ZoneInfo = LONDON) -> datetime:
     """Subtract a period in the same way as ``add_period``: 31 March minus one month is 3 March."""
-    return _shifted(moment, period, -1, zone)
+    return _shift_timestamp(timestamp, period, -1, zone)
 
 
-def instant(moment: datetime) -> datetime:
+def to_utc(timestamp: datetime) -> datetime:
     """Convert a timestamp to UTC, where comparisons are reliable. A naive timestamp is UK time."""
-    return (moment if moment.tzinfo else moment.replace(tzinfo=LONDON)).astimezone(UTC)
+    return (timestamp if timestamp.tzinfo else timestamp.replace(tzinfo=LONDON)).astimezone(UTC)
 
 
 def midnight(day: date, zone: ZoneInfo = LONDON) -> datetime:
@@ -104,28 +104,28 @@ def midnight(day: date, zone: ZoneInfo = LONDON) -> datetime:
     return datetime.combine(day, time(), zone).astimezone(UTC)
 
 
-def uk_day(moment: datetime) -> date:
+def uk_day(timestamp: datetime) -> date:
     """Return the UK date of a timestamp. A naive timestamp is UK time."""
-    return instant(moment).astimezone(LONDON).date()
+    return to_utc(timestamp).astimezone(LONDON).date()
 
 
-def _shifted(moment: datetime, period: Period, sign: int, zone: ZoneInfo) -> datetime:
-    local = instant(moment).astimezone(zone)
-    day = _moved(local.date(), period, sign, MonthRule.OVERFLOW)
+def _shift_timestamp(timestamp: datetime, period: Period, sign: int, zone: ZoneInfo) -> datetime:
+    local = to_utc(timestamp).astimezone(zone)
+    day = _shift_date(local.date(), period, sign, MonthRule.OVERFLOW)
     return datetime.combine(day, local.time().replace(fold=0), zone).astimezone(UTC)
 
 
-def _moved(day: date, period: Period, sign: int, rule: MonthRule) -> date:
+def _shift_date(day: date, period: Period, sign: int, rule: MonthRule) -> date:
     count = sign * period.count
     try:
-        if period.unit in (Unit.DAY, Unit.WEEK):
-            return day + timedelta(days=count * (7 if period.unit is Unit.WEEK else 1))
-        return _months(day, count * (12 if period.unit is Unit.YEAR else 1), rule)
+        if period.unit in (PeriodUnit.DAY, PeriodUnit.WEEK):
+            return day + timedelta(days=count * (7 if period.unit is PeriodUnit.WEEK else 1))
+        return _add_months(day, count * (12 if period.unit is PeriodUnit.YEAR else 1), rule)
     except (ValueError, OverflowError):
         raise ConfigurationError("A renewal period leads to a date that is not in the calendar.") from None
 
 
-def _months(day: date, count: int, rule: MonthRule) -> date:
+def _add_months(day: date, count: int, rule: MonthRule) -> date:
     years, month = divmod(day.year * 12 + day.month - 1 + count, 12)
     first = date(years, month + 1, 1)
     if rule is MonthRule.OVERFLOW:

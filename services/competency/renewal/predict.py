@@ -9,11 +9,11 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import IntEnum, StrEnum
 
-from services.competency.renewal.periods import instant
-from services.competency.renewal.totara import Dates, Method, Renewal, by_history, by_learner, by_upload
+from services.competency.renewal.periods import to_utc
+from services.competency.renewal.totara import CertificationDates, RenewalMethod, RenewalRules, dates_for_history, dates_for_learner, dates_for_upload
 
 
-class State(StrEnum):
+class TotaraStatus(StrEnum):
     """A person's status for a certification."""
 
     ASSIGNED = "assigned"
@@ -22,7 +22,7 @@ class State(StrEnum):
     EXPIRED = "expired"
 
 
-class Action(IntEnum):
+class UploadAction(IntEnum):
     """The import action of a completion upload, numbered as in Totara's setting."""
 
     HISTORY = 0
@@ -30,7 +30,7 @@ class Action(IntEnum):
     CERTIFY_UNCERTIFIED = 2
 
 
-class Effect(StrEnum):
+class UploadEffect(StrEnum):
     """The effect of one upload row."""
 
     HISTORY_ROW = "history-row"
@@ -40,7 +40,7 @@ class Effect(StrEnum):
     NOTHING = "nothing"
 
 
-class Step(StrEnum):
+class HourlyTransition(StrEnum):
     """A transition made by Totara's hourly task."""
 
     WINDOW_OPENED = "window-opened"
@@ -50,14 +50,14 @@ class Step(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Held:
+class TotaraCertificationState:
     """Totara's record for one person and certification. Timestamps are in UTC.
 
     ``due`` is the programme's due date, which is retained after expiry. ``history`` holds each history row's completion
     and expiry.
     """
 
-    state: State = State.ASSIGNED
+    state: TotaraStatus = TotaraStatus.ASSIGNED
     completed: datetime | None = None
     expires: datetime | None = None
     window_opens: datetime | None = None
@@ -69,10 +69,10 @@ class Held:
     @property
     def certified(self) -> bool:
         """Whether the record has dates: certified, window open or not."""
-        return self.state in (State.CERTIFIED, State.WINDOW_OPEN)
+        return self.state in (TotaraStatus.CERTIFIED, TotaraStatus.WINDOW_OPEN)
 
     @property
-    def sound(self) -> bool:
+    def is_consistent(self) -> bool:
         """Whether Totara considers the record consistent. Any upload replaces an inconsistent record."""
         if not self.certified:
             return self.completed is None and self.expires is None
@@ -81,113 +81,113 @@ class Held:
         return self.completed <= self.window_opens <= self.expires and self.due in (None, self.expires)
 
     @property
-    def last(self) -> datetime | None:
+    def last_completed(self) -> datetime | None:
         """The newest completion known: the current one or one of the history."""
-        known = [one for one, _ in self.history] + ([self.completed] if self.completed else [])
+        known = [completed_at for completed_at, _ in self.history] + ([self.completed] if self.completed else [])
         return max(known, default=None)
 
 
 @dataclass(frozen=True, slots=True)
-class Upload:
+class UploadRow:
     """One upload row. Timestamps are midnight in the uploader's time zone; naive ones are UK time."""
 
-    action: Action
+    action: UploadAction
     completed: datetime
     due: datetime | None = None
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class PredictedOutcome:
     """The resulting record, the row's effect and its reason, and the hourly task's transitions."""
 
-    held: Held
-    effect: Effect
+    record: TotaraCertificationState
+    effect: UploadEffect
     reason: str
-    steps: tuple[Step, ...] = field(default=())
+    steps: tuple[HourlyTransition, ...] = field(default=())
 
 
-def predict(held: Held, renewal: Renewal, upload: Upload, now: datetime) -> Outcome:
+def predict_state(record: TotaraCertificationState, renewal: RenewalRules, upload: UploadRow, now: datetime) -> PredictedOutcome:
     """Return Totara's state after the upload and the following hourly task at ``now``."""
-    outcome = after_upload(held, renewal, upload)
-    later, steps = hourly(outcome.held, now)
-    return replace(outcome, held=later, steps=steps)
+    outcome = after_upload(record, renewal, upload)
+    next_record, steps = after_hourly_task(outcome.record, now)
+    return replace(outcome, record=next_record, steps=steps)
 
 
-def after_upload(held: Held, renewal: Renewal, upload: Upload) -> Outcome:
+def after_upload(record: TotaraCertificationState, renewal: RenewalRules, upload: UploadRow) -> PredictedOutcome:
     """Return Totara's state after it processes the upload, before the next hourly task."""
-    certifies, why = _certifies(held, upload)
+    certifies, why = _would_certify(record, upload)
     if not certifies:
-        dates = by_history(renewal, upload.completed, upload.due)
+        dates = dates_for_history(renewal, upload.completed, upload.due)
         row = (dates.completed, dates.expires)
-        effect = Effect.HISTORY_REPLACED if row in held.history else Effect.HISTORY_ROW
-        return Outcome(replace(held, history=held.history | {row}), effect, f"history only: {why}")
-    dates = by_upload(renewal, upload.completed, held.baseline if held.sound else None, upload.due)
-    archives = held.state is State.CERTIFIED or not held.sound
-    archived = _current(held) if archives else frozenset()
-    effect = Effect.ARCHIVED_AND_CERTIFIED if archived else Effect.CERTIFIED
-    return Outcome(_certified(held, dates, held.history | archived), effect, f"{dates.reason}; {why}")
+        effect = UploadEffect.HISTORY_REPLACED if row in record.history else UploadEffect.HISTORY_ROW
+        return PredictedOutcome(replace(record, history=record.history | {row}), effect, f"history only: {why}")
+    dates = dates_for_upload(renewal, upload.completed, record.baseline if record.is_consistent else None, upload.due)
+    archives = record.state is TotaraStatus.CERTIFIED or not record.is_consistent
+    archived = _current_history_row(record) if archives else frozenset()
+    effect = UploadEffect.ARCHIVED_AND_CERTIFIED if archived else UploadEffect.CERTIFIED
+    return PredictedOutcome(_certified_state(record, dates, record.history | archived), effect, f"{dates.reason}; {why}")
 
 
-def after_learner(held: Held, renewal: Renewal, completed: datetime) -> Outcome:
+def after_learner(record: TotaraCertificationState, renewal: RenewalRules, completed: datetime) -> PredictedOutcome:
     """Return Totara's state after the learner completes. This has no effect before the window opens."""
-    if held.state is State.CERTIFIED:
-        return Outcome(held, Effect.NOTHING, "the learner is certified and the window is not open")
-    dates = by_learner(renewal, completed, held.expires, held.due)
-    return Outcome(_certified(held, dates, held.history), Effect.CERTIFIED, dates.reason)
+    if record.state is TotaraStatus.CERTIFIED:
+        return PredictedOutcome(record, UploadEffect.NOTHING, "the learner is certified and the window is not open")
+    dates = dates_for_learner(renewal, completed, record.expires, record.due)
+    return PredictedOutcome(_certified_state(record, dates, record.history), UploadEffect.CERTIFIED, dates.reason)
 
 
-def hourly(held: Held, now: datetime) -> tuple[Held, tuple[Step, ...]]:
+def after_hourly_task(record: TotaraCertificationState, now: datetime) -> tuple[TotaraCertificationState, tuple[HourlyTransition, ...]]:
     """Return Totara's state after its hourly task at ``now``, and the transitions made.
 
     The task opens due windows, copying the record to the history, and then expires overdue records. An old record goes
     through both at once. Suspended users are skipped until they are reactivated.
     """
-    moment, steps = instant(now), []
-    if held.suspended:
-        return held, ()
-    if held.state is State.CERTIFIED and held.window_opens and held.window_opens < moment:
-        if not held.sound:
-            return held, (Step.STUCK,)
-        held = replace(held, state=State.WINDOW_OPEN, history=held.history | _current(held))
-        steps.append(Step.WINDOW_OPENED)
-    if held.state is State.WINDOW_OPEN and held.expires and held.expires < moment:
-        held = Held(State.EXPIRED, due=held.expires, history=held.history)
-        steps.append(Step.EXPIRED)
-    return held, tuple(steps)
+    now_utc, steps = to_utc(now), []
+    if record.suspended:
+        return record, ()
+    if record.state is TotaraStatus.CERTIFIED and record.window_opens and record.window_opens < now_utc:
+        if not record.is_consistent:
+            return record, (HourlyTransition.STUCK,)
+        record = replace(record, state=TotaraStatus.WINDOW_OPEN, history=record.history | _current_history_row(record))
+        steps.append(HourlyTransition.WINDOW_OPENED)
+    if record.state is TotaraStatus.WINDOW_OPEN and record.expires and record.expires < now_utc:
+        record = TotaraCertificationState(TotaraStatus.EXPIRED, due=record.expires, history=record.history)
+        steps.append(HourlyTransition.EXPIRED)
+    return record, tuple(steps)
 
 
-def lost_anniversary(held: Held, renewal: Renewal, upload: Upload) -> bool:
+def loses_anniversary(record: TotaraCertificationState, renewal: RenewalRules, upload: UploadRow) -> bool:
     """Whether the row omits the due date from which an expired person's next expiry should be counted."""
-    return held.state is State.EXPIRED and renewal.method is not Method.COMPLETION and upload.due is None
+    return record.state is TotaraStatus.EXPIRED and renewal.method is not RenewalMethod.COMPLETION and upload.due is None
 
 
-def _certifies(held: Held, upload: Upload) -> tuple[bool, str]:
-    done = instant(upload.completed)
-    if upload.action is Action.HISTORY:
+def _would_certify(record: TotaraCertificationState, upload: UploadRow) -> tuple[bool, str]:
+    completed = to_utc(upload.completed)
+    if upload.action is UploadAction.HISTORY:
         return False, "the upload saves to history"
-    if not held.sound:
+    if not record.is_consistent:
         return True, "the record is inconsistent, and is replaced whatever the date"
-    if not held.certified:
-        return True, f"the person is {held.state}, and any date certifies"
-    if upload.action is Action.CERTIFY_UNCERTIFIED:
+    if not record.certified:
+        return True, f"the person is {record.state}, and any date certifies"
+    if upload.action is UploadAction.CERTIFY_UNCERTIFIED:
         return False, "the person is certified already"
-    if held.completed is not None and done > held.completed:
+    if record.completed is not None and completed > record.completed:
         return True, "it is newer than the current completion"
     return False, "it is not newer than the current completion"
 
 
-def _current(held: Held) -> frozenset[tuple[datetime, datetime]]:
-    return frozenset({(held.completed, held.expires)}) if held.completed and held.expires else frozenset()
+def _current_history_row(record: TotaraCertificationState) -> frozenset[tuple[datetime, datetime]]:
+    return frozenset({(record.completed, record.expires)}) if record.completed and record.expires else frozenset()
 
 
-def _certified(held: Held, dates: Dates, history: frozenset[tuple[datetime, datetime]]) -> Held:
-    return Held(
-        State.CERTIFIED,
+def _certified_state(record: TotaraCertificationState, dates: CertificationDates, history: frozenset[tuple[datetime, datetime]]) -> TotaraCertificationState:
+    return TotaraCertificationState(
+        TotaraStatus.CERTIFIED,
         completed=dates.completed,
         expires=dates.expires,
         window_opens=dates.window_opens,
         baseline=dates.expires,
         due=dates.expires,
         history=history,
-        suspended=held.suspended,
+        suspended=record.suspended,
     )

@@ -10,23 +10,23 @@ from datetime import date, datetime
 from typing import Final
 
 from services.competency.renewal.esr import Expiry
-from services.competency.renewal.periods import instant, uk_day
+from services.competency.renewal.periods import to_utc, uk_day
 from services.competency.renewal.predict import (
-    Action,
-    Effect,
-    Held,
-    Outcome,
-    Step,
-    Upload,
+    UploadAction,
+    UploadEffect,
+    TotaraCertificationState,
+    PredictedOutcome,
+    HourlyTransition,
+    UploadRow,
     after_upload,
-    lost_anniversary,
-    predict,
+    loses_anniversary,
+    predict_state,
 )
-from services.competency.renewal.totara import Method, Renewal
+from services.competency.renewal.totara import RenewalMethod, RenewalRules
 from shared import codes
 
 
-class Code(codes.Code):
+class RenewalCode(codes.Code):
     """Renewal warning codes. The codes are stable."""
 
     DATES_DIFFER = (
@@ -122,112 +122,112 @@ class Code(codes.Code):
 
 
 # A row with one of these codes is useless or harmful in the LMS. Withhold it, or upload it as history only.
-WITHHOLD: Final = frozenset({
-    Code.PAST_EXPIRY, Code.OLDER_THAN_HELD, Code.HELD_ALREADY, Code.STALE_FOR_UNCERTIFIED, Code.INCONSISTENT,
-    Code.TWICE_IN_FILE, Code.CURRENT_IN_FILE,
+WITHHOLD_CODES: Final = frozenset({
+    RenewalCode.PAST_EXPIRY, RenewalCode.OLDER_THAN_HELD, RenewalCode.HELD_ALREADY, RenewalCode.STALE_FOR_UNCERTIFIED, RenewalCode.INCONSISTENT,
+    RenewalCode.TWICE_IN_FILE, RenewalCode.CURRENT_IN_FILE,
 })  # fmt: skip
 
 
 @dataclass(frozen=True, slots=True)
-class Warned:
+class RenewalWarning:
     """A warning code with its message."""
 
-    code: Code
-    sentence: str
+    code: RenewalCode
+    message: str
 
 
-def warnings(
-    held: Held, renewal: Renewal, upload: Upload, now: datetime, esr: Expiry | None = None
-) -> tuple[Warned, ...]:
+def upload_warnings(
+    record: TotaraCertificationState, renewal: RenewalRules, upload: UploadRow, now: datetime, esr_expiry: Expiry | None = None
+) -> tuple[RenewalWarning, ...]:
     """Return warnings that an upload at ``now`` would harm the record or make ESR and the LMS differ.
 
     ``esr_expiry`` is ESR's expiry for the same achievement, or None to skip that comparison.
     """
-    after = after_upload(held, renewal, upload)
-    found = [*_about_row(held, upload, now)]
-    if after.effect in (Effect.CERTIFIED, Effect.ARCHIVED_AND_CERTIFIED):
-        found += _about_dates(held, renewal, upload, after)
-        found += _about_clock(predict(held, renewal, upload, now))
-        found += _beside_esr(after, esr)
-    return tuple(found)
+    after = after_upload(record, renewal, upload)
+    results = [*_row_warnings(record, upload, now)]
+    if after.effect in (UploadEffect.CERTIFIED, UploadEffect.ARCHIVED_AND_CERTIFIED):
+        results += _date_warnings(record, renewal, upload, after)
+        results += _hourly_task_warnings(predict_state(record, renewal, upload, now))
+        results += _esr_mismatch_warnings(after, esr_expiry)
+    return tuple(results)
 
 
-def warn_file(
+def file_warnings(
     rows: Sequence[tuple[str, str, date]], current: Mapping[tuple[str, str], date]
-) -> tuple[tuple[int, Warned], ...]:
+) -> tuple[tuple[int, RenewalWarning], ...]:
     """Return the warnings for the rows of one file, with their indexes.
 
     A row is a person, a certification and a UK completion date. ``current`` holds the dates now certified. A file with
     both a person's current date and a newer one aborts midway and loses other people's completions.
     """
-    counted = Counter(row[:2] for row in rows)
-    found = []
+    row_counts = Counter(row[:2] for row in rows)
+    results = []
     for index, (person, certification, day) in enumerate(rows):
-        if counted[person, certification] > 1:
-            found.append((index, Warned(Code.TWICE_IN_FILE, "The file has more than one row for this certification.")))
+        if row_counts[person, certification] > 1:
+            results.append((index, RenewalWarning(RenewalCode.TWICE_IN_FILE, "The file has more than one row for this certification.")))
         if current.get((person, certification)) == day:
             text = f"The LMS is already certified on {day}; beside a newer row this destroys completions."
-            found.append((index, Warned(Code.CURRENT_IN_FILE, text)))
-    return tuple(found)
+            results.append((index, RenewalWarning(RenewalCode.CURRENT_IN_FILE, text)))
+    return tuple(results)
 
 
-def _about_row(held: Held, upload: Upload, now: datetime) -> Iterator[Warned]:
-    done, day = instant(upload.completed), uk_day(upload.completed)
-    if upload.action is Action.HISTORY:
-        yield Warned(Code.NOT_CERTIFYING, f"The upload saves {day} to the history and certifies nobody.")
-    if done > instant(now):
-        yield Warned(Code.IN_THE_FUTURE, f"The completion date {day} is in the future; the LMS takes it all the same.")
-    if not held.sound:
+def _row_warnings(record: TotaraCertificationState, upload: UploadRow, now: datetime) -> Iterator[RenewalWarning]:
+    completed, day = to_utc(upload.completed), uk_day(upload.completed)
+    if upload.action is UploadAction.HISTORY:
+        yield RenewalWarning(RenewalCode.NOT_CERTIFYING, f"The upload saves {day} to the history and certifies nobody.")
+    if completed > to_utc(now):
+        yield RenewalWarning(RenewalCode.IN_THE_FUTURE, f"The completion date {day} is in the future; the LMS takes it all the same.")
+    if not record.is_consistent:
         text = "The LMS's record is inconsistent; it would be replaced whatever the date. Mend it in the LMS first."
-        yield Warned(Code.INCONSISTENT, text)
-    elif held.completed and done < held.completed:
-        held_day = uk_day(held.completed)
-        yield Warned(Code.OLDER_THAN_HELD, f"{day} is older than {held_day} in the LMS; it becomes history only.")
-    elif held.completed == done or done in {one for one, _ in held.history}:
-        yield Warned(Code.HELD_ALREADY, f"The LMS holds a completion on {day} already; sending it again adds copies.")
-    elif not held.certified and held.last and done < held.last:
-        text = f"{day} is older than {uk_day(held.last)} in the history, yet would certify: the record moves back."
-        yield Warned(Code.STALE_FOR_UNCERTIFIED, text)
-    if held.suspended:
-        yield Warned(Code.SUSPENDED, "The account is suspended: window and expiry wait until it is opened again.")
+        yield RenewalWarning(RenewalCode.INCONSISTENT, text)
+    elif record.completed and completed < record.completed:
+        held_day = uk_day(record.completed)
+        yield RenewalWarning(RenewalCode.OLDER_THAN_HELD, f"{day} is older than {held_day} in the LMS; it becomes history only.")
+    elif record.completed == completed or completed in {completed_at for completed_at, _ in record.history}:
+        yield RenewalWarning(RenewalCode.HELD_ALREADY, f"The LMS holds a completion on {day} already; sending it again adds copies.")
+    elif not record.certified and record.last_completed and completed < record.last_completed:
+        text = f"{day} is older than {uk_day(record.last_completed)} in the history, yet would certify: the record moves back."
+        yield RenewalWarning(RenewalCode.STALE_FOR_UNCERTIFIED, text)
+    if record.suspended:
+        yield RenewalWarning(RenewalCode.SUSPENDED, "The account is suspended: window and expiry wait until it is opened again.")
 
 
-def _about_dates(held: Held, renewal: Renewal, upload: Upload, after: Outcome) -> Iterator[Warned]:
-    became = after.held
-    if lost_anniversary(held, renewal, upload):
+def _date_warnings(record: TotaraCertificationState, renewal: RenewalRules, upload: UploadRow, after: PredictedOutcome) -> Iterator[RenewalWarning]:
+    updated = after.record
+    if loses_anniversary(record, renewal, upload):
         text = "The person's certification has expired; without the old expiry as due date the LMS counts anew."
-        yield Warned(Code.ANNIVERSARY_LOST, text)
-    if not became.sound:
-        yield Warned(Code.NEVER_OPENS, "The window period is longer than the active period; it never opens or expires.")
-    if held.sound and held.expires and held.baseline and held.expires > held.baseline:
-        text = f"The expiry was extended to {uk_day(held.expires)}; the upload counts from {uk_day(held.baseline)}."
-        yield Warned(Code.EXTENSION_LOST, text)
-    before = held.sound and held.window_opens and instant(upload.completed) < held.window_opens
-    if renewal.method is Method.EXPIRY and before and became.expires:
-        text = f"It was completed before the window opened, so the expiry stays {uk_day(became.expires)}."
-        yield Warned(Code.BEFORE_WINDOW, text)
+        yield RenewalWarning(RenewalCode.ANNIVERSARY_LOST, text)
+    if not updated.is_consistent:
+        yield RenewalWarning(RenewalCode.NEVER_OPENS, "The window period is longer than the active period; it never opens or expires.")
+    if record.is_consistent and record.expires and record.baseline and record.expires > record.baseline:
+        text = f"The expiry was extended to {uk_day(record.expires)}; the upload counts from {uk_day(record.baseline)}."
+        yield RenewalWarning(RenewalCode.EXTENSION_LOST, text)
+    before_window = record.is_consistent and record.window_opens and to_utc(upload.completed) < record.window_opens
+    if renewal.method is RenewalMethod.EXPIRY and before_window and updated.expires:
+        text = f"It was completed before the window opened, so the expiry stays {uk_day(updated.expires)}."
+        yield RenewalWarning(RenewalCode.BEFORE_WINDOW, text)
 
 
-def _about_clock(later: Outcome) -> Iterator[Warned]:
-    if Step.EXPIRED in later.steps and later.held.due:
-        text = f"It expired on {uk_day(later.held.due)} already: certified, and expired again within the hour."
-        yield Warned(Code.PAST_EXPIRY, text)
-    elif Step.WINDOW_OPENED in later.steps and later.held.window_opens:
+def _hourly_task_warnings(outcome: PredictedOutcome) -> Iterator[RenewalWarning]:
+    if HourlyTransition.EXPIRED in outcome.steps and outcome.record.due:
+        text = f"It expired on {uk_day(outcome.record.due)} already: certified, and expired again within the hour."
+        yield RenewalWarning(RenewalCode.PAST_EXPIRY, text)
+    elif HourlyTransition.WINDOW_OPENED in outcome.steps and outcome.record.window_opens:
         text = (
-            f"Its window opened on {uk_day(later.held.window_opens)} already: the learner's progress is reset within "
+            f"Its window opened on {uk_day(outcome.record.window_opens)} already: the learner's progress is reset within "
             "the hour."
         )
-        yield Warned(Code.PAST_WINDOW, text)
+        yield RenewalWarning(RenewalCode.PAST_WINDOW, text)
 
 
-def _beside_esr(after: Outcome, esr: Expiry | None) -> Iterator[Warned]:
-    if esr is None or not esr.known or after.held.expires is None:
+def _esr_mismatch_warnings(after: PredictedOutcome, esr_expiry: Expiry | None) -> Iterator[RenewalWarning]:
+    if esr_expiry is None or not esr_expiry.known or after.record.expires is None:
         return
-    shown = uk_day(after.held.expires)
-    if esr.day is None:
-        yield Warned(Code.ONE_SIDE_EXPIRES, f"The LMS would expire on {shown}; in ESR it {esr.reason}.")
-    elif esr.day != shown:
-        days = abs((shown - esr.day).days)
-        apart = "1 day" if days == 1 else f"{days} days"
-        text = f"{apart} apart: the LMS would expire on {shown} ({after.reason}), ESR on {esr.day} ({esr.reason})."
-        yield Warned(Code.DATES_DIFFER, text)
+    lms_expiry = uk_day(after.record.expires)
+    if esr_expiry.day is None:
+        yield RenewalWarning(RenewalCode.ONE_SIDE_EXPIRES, f"The LMS would expire on {lms_expiry}; in ESR it {esr_expiry.reason}.")
+    elif esr_expiry.day != lms_expiry:
+        days = abs((lms_expiry - esr_expiry.day).days)
+        gap = "1 day" if days == 1 else f"{days} days"
+        text = f"{gap} apart: the LMS would expire on {lms_expiry} ({after.reason}), ESR on {esr_expiry.day} ({esr_expiry.reason})."
+        yield RenewalWarning(RenewalCode.DATES_DIFFER, text)

@@ -12,95 +12,95 @@ import structlog
 from msgspec.structs import replace
 
 from services.competency import store as people
-from services.competency.announce import announce
-from services.competency.deriver import NO_CAUSE, Deriver
-from services.competency.domain import shown
-from services.competency.renewal.warn import Code
-from services.competency.store import Held, PersonKey
+from services.competency.announce import publish_decision
+from services.competency.deriver import NO_CAUSE, DecisionDeriver
+from services.competency.domain import is_shown_in_lms
+from services.competency.renewal.warn import RenewalCode
+from services.competency.store import StoredDecision, PersonKey
 from services.competency.uploads import store
 from services.competency.uploads.store import UploadKey
 from shared import events
 from shared.config import TrustConfig
 from shared.db.facts import FactStore
-from shared.db.unit import Unit, Work
+from shared.db.unit import UnitOfWork, UnitOfWorkFactory
 from shared.lms.product import Capability
 
-PATIENCE: Final = timedelta(days=2)
+REPORT_GRACE_PERIOD: Final = timedelta(days=2)
 """How long a report may lack a written row: someone must submit the file, and then the LMS's cron must run."""
 
-TIMES: Final = 3
+MAX_WRITE_ATTEMPTS: Final = 3
 """How many times the same certification is written."""
 
-PEOPLE: Final = 500
+PEOPLE_PER_BATCH: Final = 500
 """People checked in one transaction."""
 
-NOT_SHOWN: Final = f"{Code.NOT_SHOWN} It was written {TIMES} times, and the LMS does not show it."
+NOT_SHOWN_WARNING: Final = f"{RenewalCode.NOT_SHOWN} It was written {MAX_WRITE_ATTEMPTS} times, and the LMS does not show it."
 
 log = structlog.get_logger(__name__)
 
 
-class Uploads:
+class UploadVerifier:
     """Verifies uploads for trusts whose LMS receives training as manually uploaded files."""
 
-    def __init__(self, work: Work, deriver: Deriver, trusts: Iterable[TrustConfig]) -> None:
+    def __init__(self, work: UnitOfWorkFactory, deriver: DecisionDeriver, trusts: Iterable[TrustConfig]) -> None:
         self._work = work
         self._deriver = deriver
         self._facts = FactStore(people.SCHEMA)
         self._vpds = {trust.vpd for trust in trusts if Capability.MANUAL_UPLOAD in trust.lms.learning_capabilities}
 
-    async def on_events(self, unit: Unit, heard: Sequence[events.Event]) -> None:
+    async def on_events(self, uow: UnitOfWork, received: Sequence[events.Event]) -> None:
         """Record what was written to files, and which trusts' LMSs have reported since."""
-        moment, mine = self._work.clock.now(), [one for one in heard if one.vpd in self._vpds]
+        now, relevant = self._work.clock.now(), [event for event in received if event.vpd in self._vpds]
         written: dict[UploadKey, int] = {}
-        for one in mine:
-            if isinstance(one, events.CertificationDelivered) and one.as_ == "certification":
-                key = (one.vpd, one.person_id, one.key)
-                written[key] = max(one.revision, written.get(key, 0))
-        await store.note_written(unit.connection, written, moment)
-        told = [one.vpd for one in mine if isinstance(one, events.FileCompleted) and one.cause.stream == "lms"]
-        await store.note_told(unit.connection, told, moment - PATIENCE)
+        for event in relevant:
+            if isinstance(event, events.CertificationDelivered) and event.as_ == "certification":
+                key = (event.vpd, event.person_id, event.key)
+                written[key] = max(event.revision, written.get(key, 0))
+        await store.record_written(uow.connection, written, now)
+        reported_vpds = [event.vpd for event in relevant if isinstance(event, events.FileCompleted) and event.cause.stream == "lms"]
+        await store.mark_due(uow.connection, reported_vpds, now - REPORT_GRACE_PERIOD)
 
     async def run(self) -> int:
         """Verify the uploads of a batch of people. Return the number of uploads checked."""
         if not self._vpds:
             return 0
-        async with self._work.unit() as unit:
-            keys = await store.people_due(unit.connection, PEOPLE)
+        async with self._work.unit() as uow:
+            keys = await store.list_people_due(uow.connection, PEOPLE_PER_BATCH)
             if not keys:
                 return 0
-            mappings = await self._deriver.hold(unit, {vpd for vpd, _ in keys})
-            await people.lock(unit.connection, keys)
-            facts = await self._facts.live(unit.connection, keys)
-            held = await people.decisions(unit.connection, keys)
-            due = await store.due(unit.connection, keys)
-            again: list[UploadKey] = []
-            done: list[UploadKey] = []
-            changed: list[tuple[PersonKey, Held]] = []
-            for row in due:
+            mappings = await self._deriver.lock_mappings(uow, {vpd for vpd, _ in keys})
+            await people.lock_people(uow.connection, keys)
+            facts = await self._facts.load_live(uow.connection, keys)
+            decisions = await people.load_decisions(uow.connection, keys)
+            pending = await store.list_due(uow.connection, keys)
+            to_retry: list[UploadKey] = []
+            finished: list[UploadKey] = []
+            changed: list[tuple[PersonKey, StoredDecision]] = []
+            for row in pending:
                 key = (row.vpd, row.person_id)
-                one = held.get(key, {}).get(("esr", row.key))
-                if one is None or (one.decision.verdict, one.revision) != ("certification", row.revision):
-                    done.append((*key, row.key))  # the decision has changed since
-                elif shown(facts.get(key, ()), one.decision, mappings[row.vpd].dates.same_within_days):
-                    done.append((*key, row.key))
-                    changed += _warned(key, one, warn=False)
-                elif row.times < TIMES:
-                    again.append((*key, row.key))
-                    changed.append((key, Held(one.decision, one.revision + 1)))
-                    announce(unit, key, one.decision, None, one.revision + 1, NO_CAUSE)
+                stored = decisions.get(key, {}).get(("esr", row.key))
+                if stored is None or (stored.decision.verdict, stored.revision) != ("certification", row.revision):
+                    finished.append((*key, row.key))  # the decision has changed since
+                elif is_shown_in_lms(facts.get(key, ()), stored.decision, mappings[row.vpd].dates.same_within_days):
+                    finished.append((*key, row.key))
+                    changed += _set_warning(key, stored, warn=False)
+                elif row.times < MAX_WRITE_ATTEMPTS:
+                    to_retry.append((*key, row.key))
+                    changed.append((key, StoredDecision(stored.decision, stored.revision + 1)))
+                    publish_decision(uow, key, stored.decision, None, stored.revision + 1, NO_CAUSE)
                 else:
-                    changed += _warned(key, one, warn=True)
-            await people.save(unit.connection, changed)
-            await store.settle(unit.connection, [(row.vpd, row.person_id, row.key) for row in due], again, done)
-        if again:
-            log.info("written again: the LMS does not show it", count=len(again))
-        return len(due)
+                    changed += _set_warning(key, stored, warn=True)
+            await people.save_decisions(uow.connection, changed)
+            await store.record_results(uow.connection, [(row.vpd, row.person_id, row.key) for row in pending], to_retry, finished)
+        if to_retry:
+            log.info("written again: the LMS does not show it", count=len(to_retry))
+        return len(pending)
 
 
-def _warned(key: PersonKey, one: Held, *, warn: bool) -> list[tuple[PersonKey, Held]]:
+def _set_warning(key: PersonKey, stored: StoredDecision, *, warn: bool) -> list[tuple[PersonKey, StoredDecision]]:
     """Return the decision with the not-shown warning added or removed, if that changes it."""
-    others = tuple(said for said in one.decision.warnings if not said.startswith(Code.NOT_SHOWN))
-    warnings = (*others, NOT_SHOWN) if warn else others
-    if warnings == one.decision.warnings:
+    others = tuple(warning for warning in stored.decision.warnings if not warning.startswith(RenewalCode.NOT_SHOWN))
+    warnings = (*others, NOT_SHOWN_WARNING) if warn else others
+    if warnings == stored.decision.warnings:
         return []
-    return [(key, Held(replace(one.decision, warnings=warnings), one.revision))]
+    return [(key, StoredDecision(replace(stored.decision, warnings=warnings), stored.revision))]

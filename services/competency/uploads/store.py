@@ -14,42 +14,42 @@ UploadKey = tuple[str, str, str]
 """(trust, person ID, key of the decision)."""
 
 
-async def note_written(connection: AsyncConnection, written: Mapping[UploadKey, int], moment: datetime) -> None:
+async def record_written(connection: AsyncConnection, written: Mapping[UploadKey, int], now: datetime) -> None:
     """Record the uploads written, with the revisions of their decisions."""
     if written:
         revisions = [written[key] for key in sorted(written)]
-        await connection.execute(_WRITTEN, _columns(written) | {"revision": revisions, "moment": moment})
+        await connection.execute(_WRITTEN, _columns(written) | {"revision": revisions, "moment": now})
 
 
-async def note_told(connection: AsyncConnection, vpds: Iterable[str], before: datetime) -> None:
+async def mark_due(connection: AsyncConnection, vpds: Iterable[str], before: datetime) -> None:
     """Mark uploads written before ``before`` for checking, because these trusts' LMSs have since reported."""
-    if told := sorted(set(vpds)):
-        await connection.execute(_TOLD, {"vpd": told, "before": before})
+    if unique_vpds := sorted(set(vpds)):
+        await connection.execute(_MARK_DUE, {"vpd": unique_vpds, "before": before})
 
 
-async def people_due(connection: AsyncConnection, limit: int) -> list[PersonKey]:
+async def list_people_due(connection: AsyncConnection, limit: int) -> list[PersonKey]:
     """Return people with uploads to check."""
     query = select(UPLOADS.c.vpd, UPLOADS.c.person_id).where(UPLOADS.c.due).distinct().limit(limit)
     return [(row.vpd, row.person_id) for row in await connection.execute(query)]
 
 
-async def due(connection: AsyncConnection, people: Sequence[PersonKey]) -> Sequence[Row[Any]]:
+async def list_due(connection: AsyncConnection, people: Sequence[PersonKey]) -> Sequence[Row[Any]]:
     """Return the uploads to check. The caller must hold these people's locks, so no other replica checks them."""
-    mine = tuple_(UPLOADS.c.vpd, UPLOADS.c.person_id).in_(people)
-    return (await connection.execute(select(UPLOADS).where(UPLOADS.c.due, mine))).all()
+    condition = tuple_(UPLOADS.c.vpd, UPLOADS.c.person_id).in_(people)
+    return (await connection.execute(select(UPLOADS).where(UPLOADS.c.due, condition))).all()
 
 
-async def settle(
-    connection: AsyncConnection, looked: Iterable[UploadKey], again: Iterable[UploadKey], done: Iterable[UploadKey]
+async def record_results(
+    connection: AsyncConnection, checked: Iterable[UploadKey], to_retry: Iterable[UploadKey], finished: Iterable[UploadKey]
 ) -> None:
     """Mark uploads as checked, schedule retries, and delete those now shown or no longer needed."""
-    for statement, keys in ((_LOOKED, looked), (_AGAIN, again), (_DONE, done)):
+    for statement, keys in ((_MARK_CHECKED, checked), (_MARK_RETRY, to_retry), (_DELETE_FINISHED, finished)):
         await connection.execute(statement, _columns(keys))
 
 
 def _columns(keys: Iterable[UploadKey]) -> dict[str, Any]:
     ordered = sorted(keys)
-    return {name: [key[place] for key in ordered] for place, name in enumerate(("vpd", "person_id", "key"))}
+    return {name: [key[index] for key in ordered] for index, name in enumerate(("vpd", "person_id", "key"))}
 
 
 _WRITTEN: Final = text("""
@@ -61,7 +61,7 @@ ON CONFLICT (vpd, person_id, key) DO UPDATE SET revision = excluded.revision, wr
 WHERE held.revision < excluded.revision OR held.revision = excluded.revision AND held.written_at IS NULL
 """)
 
-_TOLD: Final = text("""
+_MARK_DUE: Final = text("""
 UPDATE competency.uploads u SET due = true
 WHERE u.vpd = ANY(CAST(:vpd AS text[])) AND NOT u.due AND u.written_at < :before
     AND EXISTS (SELECT 1 FROM competency.facts f WHERE f.vpd = u.vpd AND f.entity = 'certification')
@@ -73,11 +73,11 @@ _KEYS: Final = (
 )
 _SAME: Final = "(u.vpd, u.person_id, u.key) = (t.vpd, t.person_id, t.key)"
 
-_LOOKED: Final = text(f"UPDATE competency.uploads u SET due = false FROM {_KEYS} WHERE {_SAME}")
+_MARK_CHECKED: Final = text(f"UPDATE competency.uploads u SET due = false FROM {_KEYS} WHERE {_SAME}")
 
-_AGAIN: Final = text(
+_MARK_RETRY: Final = text(
     "UPDATE competency.uploads u SET revision = u.revision + 1, times = u.times + 1, written_at = NULL "
     f"FROM {_KEYS} WHERE {_SAME}"
 )
 
-_DONE: Final = text(f"DELETE FROM competency.uploads u USING {_KEYS} WHERE {_SAME}")
+_DELETE_FINISHED: Final = text(f"DELETE FROM competency.uploads u USING {_KEYS} WHERE {_SAME}")

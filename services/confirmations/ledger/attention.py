@@ -10,20 +10,20 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.confirmations import store
 from services.confirmations.ledger import figures
 from services.confirmations.schema import FINDINGS
-from shared.attention.matters import Matter, What
+from shared.attention.matters import Issue, IssueKind
 from shared.config import TrustConfig
 
-_NOTHING: Final = {"overdue": 0, "unmatched": 0}
+_ZERO_COUNTS: Final = {"overdue": 0, "unmatched": 0}
 _LATEST: Final = select(func.max(FINDINGS.c.found_at)).where(FINDINGS.c.stands)
 
 
-async def matters(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Matter]:
+async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Issue]:
     """Return the numbers of overdue and unmatched confirmations as issues."""
-    found = []
-    at_work = await figures.at_work(connection, [trust.vpd for trust in trusts])
+    issues = []
+    active_vpds = await figures.active_trusts(connection, [trust.vpd for trust in trusts])
     for trust in trusts:
-        told = await store.attention(connection, trust.vpd) if trust.vpd in at_work else _NOTHING
-        found.append(Matter(trust.vpd, What.ANSWERS_OVERDUE, told["overdue"]))
-        latest = await connection.scalar(_LATEST.where(FINDINGS.c.vpd == trust.vpd)) if told["unmatched"] else None
-        found.append(Matter(trust.vpd, What.ANSWERS_ODD, told["unmatched"], latest=latest))
-    return found
+        counts = await store.attention_counts(connection, trust.vpd) if trust.vpd in active_vpds else _ZERO_COUNTS
+        issues.append(Issue(trust.vpd, IssueKind.ANSWERS_OVERDUE, counts["overdue"]))
+        latest = await connection.scalar(_LATEST.where(FINDINGS.c.vpd == trust.vpd)) if counts["unmatched"] else None
+        issues.append(Issue(trust.vpd, IssueKind.ANSWERS_ODD, counts["unmatched"], latest=latest))
+    return issues

@@ -9,141 +9,141 @@ from sqlalchemy import Row, literal, select, text, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations.deadlines import due_at
-from services.confirmations.ledger.standing import stands
+from services.confirmations.ledger.standing import describe_status
 from services.confirmations.schema import COMPLETIONS, DIFFERENCES, ITEMS
-from services.confirmations.store import as_item
-from shared.answers.words import about
-from shared.choices import MOST_LIVES
+from services.confirmations.store import item_json
+from shared.answers.words import describe_code
+from shared.choices import MAX_COMPLETION_HISTORIES
 from shared.config import CompletionPolicy, FileCalendar, TrustConfig
 
-Life = tuple[str, str]
+CompletionKey = tuple[str, str]
 """A completion of a trust: (person ID, key)."""
 
 
-async def ledger(
+async def load_ledger(
     connection: AsyncConnection,
     vpd: str,
-    asked: Mapping[str, str],
+    filters: Mapping[str, str],
     trust: TrustConfig | None = None,
     after: str = "",
-    limit: int = MOST_LIVES,
+    limit: int = MAX_COMPLETION_HISTORIES,
 ) -> dict[str, Any]:
     """Return a page of completions by person and key, and the next cursor (empty after the last page).
 
     ``filters`` may hold person_id, key, reference and sent_file. Raises ValueError if ``after`` is not a valid cursor.
     """
-    lives, last = await _lives(connection, vpd, asked, after, limit)
-    told = await _told(connection, vpd, lives)
-    items = await _items(connection, vpd, lives, trust)
-    differences = await _differences(connection, vpd, lives)
+    keys, cursor = await _page_keys(connection, vpd, filters, after, limit)
+    completions = await _load_completions(connection, vpd, keys)
+    items = await _load_items(connection, vpd, keys, trust)
+    differences = await _load_differences(connection, vpd, keys)
     return {
-        "completions": [_one(life, told.get(life), items[life], differences[life]) for life in lives],
-        "next": last,
+        "completions": [_ledger_entry(key, completions.get(key), items[key], differences[key]) for key in keys],
+        "next": cursor,
     }
 
 
-async def _lives(
-    connection: AsyncConnection, vpd: str, asked: Mapping[str, str], after: str, limit: int
-) -> tuple[list[Life], str]:
+async def _page_keys(
+    connection: AsyncConnection, vpd: str, filters: Mapping[str, str], after: str, limit: int
+) -> tuple[list[CompletionKey], str]:
     """Return a page of matching completion keys, including completions known only from an item."""
-    place = tuple(after.split("~", 1)) if after else ("", "")
-    if len(place) != 2:
+    cursor = tuple(after.split("~", 1)) if after else ("", "")
+    if len(cursor) != 2:
         raise ValueError("not the end of a page")
-    found: set[Life] = set()
-    tables = [ITEMS] if {"reference", "sent_file"} & set(asked) else [ITEMS, COMPLETIONS]
+    matches: set[CompletionKey] = set()
+    tables = [ITEMS] if {"reference", "sent_file"} & set(filters) else [ITEMS, COMPLETIONS]
     for table in tables:
         query = (
             select(table.c.person_id, table.c.key)
             .where(
                 table.c.vpd == vpd,
-                tuple_(table.c.person_id, table.c.key) > tuple_(literal(place[0]), literal(place[1])),
-                *(table.c[name] == said for name, said in asked.items()),
+                tuple_(table.c.person_id, table.c.key) > tuple_(literal(cursor[0]), literal(cursor[1])),
+                *(table.c[name] == value for name, value in filters.items()),
             )
             .distinct()
             .order_by(table.c.person_id, table.c.key)
             .limit(limit)
         )
-        found |= {(row.person_id, row.key) for row in await connection.execute(query)}
-    lives = sorted(found)[:limit]
-    return lives, "~".join(lives[-1]) if len(lives) == limit else ""
+        matches |= {(row.person_id, row.key) for row in await connection.execute(query)}
+    keys = sorted(matches)[:limit]
+    return keys, "~".join(keys[-1]) if len(keys) == limit else ""
 
 
-async def _told(connection: AsyncConnection, vpd: str, lives: Sequence[Life]) -> dict[Life, Row[Any]]:
+async def _load_completions(connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey]) -> dict[CompletionKey, Row[Any]]:
     query = select(COMPLETIONS).where(
-        COMPLETIONS.c.vpd == vpd, tuple_(COMPLETIONS.c.person_id, COMPLETIONS.c.key).in_(lives)
+        COMPLETIONS.c.vpd == vpd, tuple_(COMPLETIONS.c.person_id, COMPLETIONS.c.key).in_(keys)
     )
     return {(row.person_id, row.key): row for row in await connection.execute(query)}
 
 
-async def _items(
-    connection: AsyncConnection, vpd: str, lives: Sequence[Life], trust: TrustConfig | None
-) -> dict[Life, list[dict[str, Any]]]:
-    query = select(ITEMS).where(ITEMS.c.vpd == vpd, tuple_(ITEMS.c.person_id, ITEMS.c.key).in_(lives))
+async def _load_items(
+    connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey], trust: TrustConfig | None
+) -> dict[CompletionKey, list[dict[str, Any]]]:
+    query = select(ITEMS).where(ITEMS.c.vpd == vpd, tuple_(ITEMS.c.person_id, ITEMS.c.key).in_(keys))
     rows = list(await connection.execute(query.order_by(ITEMS.c.sent_at, ITEMS.c.sent_file, ITEMS.c.position)))
-    answers = await _answers(connection, vpd, rows)
-    found: dict[Life, list[dict[str, Any]]] = defaultdict(list)
+    answers = await _load_confirmations(connection, vpd, rows)
+    grouped: dict[CompletionKey, list[dict[str, Any]]] = defaultdict(list)
     for row in rows:
-        item = as_item(row)
-        item["due_at"] = _due(trust, row)
+        item = item_json(row)
+        item["due_at"] = _deadline(trust, row)
         item["answers"] = answers[row.sent_file, row.reference]
         if row.code:
-            item["words"] = about(row.code)
-        found[row.person_id, row.key].append(item)
-    return found
+            item["words"] = describe_code(row.code)
+        grouped[row.person_id, row.key].append(item)
+    return grouped
 
 
-async def _answers(
+async def _load_confirmations(
     connection: AsyncConnection, vpd: str, rows: Sequence[Row[Any]]
 ) -> dict[tuple[str, str], list[dict[str, Any]]]:
     pairs = sorted({(row.sent_file, row.reference) for row in rows})
-    columns = {"vpd": vpd, "file": [file for file, _ in pairs], "reference": [one for _, one in pairs]}
-    found: dict[tuple[str, str], list[dict[str, Any]]] = defaultdict(list)
+    columns = {"vpd": vpd, "file": [file for file, _ in pairs], "reference": [reference for _, reference in pairs]}
+    grouped: dict[tuple[str, str], list[dict[str, Any]]] = defaultdict(list)
     for row in await connection.execute(_ANSWERS, columns):
-        found[row.sent_file, row.reference].append(
+        grouped[row.sent_file, row.reference].append(
             {
                 "file": row.file, "line": row.line, "position": row.position, "type": row.record_type,
                 "status": row.status, "level": row.kind, "code": row.code, "esr_record_id": row.esr_record_id,
                 "odd": list(row.odd or ()),
             }
         )  # fmt: skip
-    return found
+    return grouped
 
 
-async def _differences(
-    connection: AsyncConnection, vpd: str, lives: Sequence[Life]
-) -> dict[Life, list[dict[str, Any]]]:
+async def _load_differences(
+    connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey]
+) -> dict[CompletionKey, list[dict[str, Any]]]:
     query = select(DIFFERENCES).where(
-        DIFFERENCES.c.vpd == vpd, tuple_(DIFFERENCES.c.person_id, DIFFERENCES.c.key).in_(lives)
+        DIFFERENCES.c.vpd == vpd, tuple_(DIFFERENCES.c.person_id, DIFFERENCES.c.key).in_(keys)
     )
-    found: dict[Life, list[dict[str, Any]]] = defaultdict(list)
+    grouped: dict[CompletionKey, list[dict[str, Any]]] = defaultdict(list)
     for row in await connection.execute(query.order_by(DIFFERENCES.c.file_no, DIFFERENCES.c.reference)):
-        found[row.person_id, row.key].append(
+        grouped[row.person_id, row.key].append(
             {"file": row.file, "reference": row.reference, "difference": row.difference, "held": row.held}
         )
-    return found
+    return grouped
 
 
-def _one(
-    life: Life, told: Row[Any] | None, items: list[dict[str, Any]], differences: list[dict[str, Any]]
+def _ledger_entry(
+    key: CompletionKey, completion: Row[Any] | None, items: list[dict[str, Any]], differences: list[dict[str, Any]]
 ) -> dict[str, Any]:
     return {
-        "person_id": life[0],
-        "key": life[1],
-        "completed": _completed(told) if told is not None and told.revision else None,
-        "withdrawn": {"reason": told.withdrawn_reason} if told is not None and told.withdrawn > told.revision else None,
-        "withheld": about_withheld(told) if told is not None and told.withheld else None,
+        "person_id": key[0],
+        "key": key[1],
+        "completed": _describe_completion(completion) if completion is not None and completion.revision else None,
+        "withdrawn": {"reason": completion.withdrawn_reason} if completion is not None and completion.withdrawn > completion.revision else None,
+        "withheld": describe_withheld(completion) if completion is not None and completion.withheld else None,
         "items": items,
         "differences": differences,
-        "now": stands(told, items, differences),
+        "now": describe_status(completion, items, differences),
     }
 
 
-def about_withheld(told: Row[Any]) -> dict[str, str]:
+def describe_withheld(completion: Row[Any]) -> dict[str, str]:
     """Return the latest reason for withholding a completion."""
-    return {"code": told.withheld_code}
+    return {"code": completion.withheld_code}
 
 
-def _completed(told: Row[Any]) -> dict[str, Any]:
+def _describe_completion(completion: Row[Any]) -> dict[str, Any]:
     names = (
         "stream",
         "file",
@@ -154,10 +154,10 @@ def _completed(told: Row[Any]) -> dict[str, Any]:
         "expires_on",
         "reason",
     )
-    return {name: getattr(told, name) for name in names} | {"revision": told.revision}
+    return {name: getattr(completion, name) for name in names} | {"revision": completion.revision}
 
 
-def _due(trust: TrustConfig | None, row: Row[Any]) -> str | None:
+def _deadline(trust: TrustConfig | None, row: Row[Any]) -> str | None:
     calendar = trust.calendar if trust else FileCalendar()
     policy = trust.completions if trust else CompletionPolicy()
     due: datetime | None = due_at(calendar, policy.answer_days, row.sent_on)

@@ -11,20 +11,20 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from sqlalchemy.sql import ColumnElement
 
 from services.confirmations.schema import ANSWERS, FINDINGS, ITEMS, SENT_FILES
-from shared.answers.words import about
-from shared.choices import MOST_ROWS
+from shared.answers.words import describe_code
+from shared.choices import MAX_ROWS
 from shared.codes import ConfirmationCode as C
 
-MOST: Final = MOST_ROWS
+MAX_PAGE_ROWS: Final = MAX_ROWS
 """Maximum rows in a page."""
 
-LOOK_BACK: Final = 400
+REFUSAL_LOOKBACK_DAYS: Final = 400
 """Days after which a refusal no longer counts as unresolved."""
 
 _LATER: Final = ITEMS.alias("later")
 
 
-def repeated() -> ColumnElement[bool]:
+def was_resent() -> ColumnElement[bool]:
     """Whether an item was later resent under the same reference, in which case the later one is awaited."""
     return exists().where(
         _LATER.c.vpd == ITEMS.c.vpd,
@@ -34,7 +34,7 @@ def repeated() -> ColumnElement[bool]:
     )
 
 
-def _followed() -> ColumnElement[bool]:
+def _has_later_item() -> ColumnElement[bool]:
     """Whether anything was sent later for the same completion."""
     return exists().where(
         _LATER.c.vpd == ITEMS.c.vpd,
@@ -44,7 +44,7 @@ def _followed() -> ColumnElement[bool]:
     )
 
 
-def number_of(condition: ColumnElement[bool]) -> ColumnElement[int]:
+def count_where(condition: ColumnElement[bool]) -> ColumnElement[int]:
     """Return a column that counts the rows meeting a condition."""
     return cast(func.count().filter(condition), Integer)
 
@@ -53,7 +53,7 @@ async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, int
     """Return how many items of a trust are open, confirmed and rejected; states without any are left out."""
     sums = [func.coalesce(func.sum(SENT_FILES.c[name]), 0) for name in ("sent", "confirmed", "refused")]
     row = (await connection.execute(select(*sums).where(SENT_FILES.c.vpd == vpd))).one()
-    sent, confirmed, refused = (int(one) for one in row)
+    sent, confirmed, refused = (int(value) for value in row)
     counts = {"open": sent - confirmed - refused, "confirmed": confirmed, "rejected": refused}
     return {state: number for state, number in counts.items() if number}
 
@@ -64,27 +64,27 @@ async def count_refused(connection: AsyncConnection, vpd: str) -> dict[str, int]
     return {row[0]: row[1] for row in await connection.execute(query.group_by(ITEMS.c.code))}
 
 
-async def open_now(connection: AsyncConnection, vpd: str) -> dict[str, Any]:
+async def summarise_open(connection: AsyncConnection, vpd: str) -> dict[str, Any]:
     """Return how many items are open, how many overdue and not sent again since, and when the oldest was sent."""
-    mine = and_(ITEMS.c.vpd == vpd, ITEMS.c.state == "open", ~repeated())
-    query = select(func.count(), number_of(ITEMS.c.overdue_at.is_not(None)), func.min(ITEMS.c.sent_at)).where(mine)
+    condition = and_(ITEMS.c.vpd == vpd, ITEMS.c.state == "open", ~was_resent())
+    query = select(func.count(), count_where(ITEMS.c.overdue_at.is_not(None)), func.min(ITEMS.c.sent_at)).where(condition)
     number, overdue, oldest = (await connection.execute(query)).one()
     return {"open": number, "overdue": overdue, "oldest": oldest}
 
 
-async def refused(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
+async def summarise_refusals(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
     """Return refusals by ESR's code, with the meaning, the remedy, the count and the oldest date.
 
-    ``standing`` counts those with nothing sent since for the same completion, within ``REFUSAL_LOOKBACK_DAYS`` of the
+    ``unresolved`` counts those with nothing sent since for the same completion, within ``REFUSAL_LOOKBACK_DAYS`` of the
     newest completion file.
     """
     newest = select(func.max(SENT_FILES.c.sent_on)).where(SENT_FILES.c.vpd == vpd).scalar_subquery()
-    standing = and_(ITEMS.c.sent_on > newest - LOOK_BACK, ~_followed())
+    unresolved = and_(ITEMS.c.sent_on > newest - REFUSAL_LOOKBACK_DAYS, ~_has_later_item())
     query = (
         select(
             ITEMS.c.code,
             func.count().label("number"),
-            number_of(standing).label("standing"),
+            count_where(unresolved).label("standing"),
             func.min(ITEMS.c.sent_on).label("oldest"),
         )
         .where(ITEMS.c.vpd == vpd, ITEMS.c.state == "rejected")
@@ -92,17 +92,17 @@ async def refused(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]
         .order_by(func.count().desc(), ITEMS.c.code)
     )
     return [
-        {**about(row.code), "number": row.number, "standing": row.standing, "oldest": row.oldest.isoformat()}
+        {**describe_code(row.code), "number": row.number, "standing": row.standing, "oldest": row.oldest.isoformat()}
         for row in await connection.execute(query)
     ]
 
 
-async def at_work(connection: AsyncConnection, vpds: Sequence[str]) -> set[str]:
+async def active_trusts(connection: AsyncConnection, vpds: Sequence[str]) -> set[str]:
     """Return the trusts that have open items or unresolved anomalies."""
-    return set(await connection.scalars(_AT_WORK, {"vpds": list(vpds)}))
+    return set(await connection.scalars(_ACTIVE_TRUSTS, {"vpds": list(vpds)}))
 
 
-_AT_WORK: Final = text(
+_ACTIVE_TRUSTS: Final = text(
     "SELECT t.vpd FROM unnest(CAST(:vpds AS text[])) AS t(vpd) "
     "WHERE EXISTS (SELECT FROM confirmations.items i WHERE i.vpd = t.vpd AND i.state = 'open') "
     "OR EXISTS (SELECT FROM confirmations.findings f WHERE f.vpd = t.vpd AND f.stands)"
@@ -115,13 +115,13 @@ async def count_unmatched(connection: AsyncConnection, vpd: str) -> int:
     return (await connection.scalar(query)) or 0
 
 
-async def unmatched(
-    connection: AsyncConnection, vpd: str, after: str = "", limit: int = MOST
+async def list_anomalies(
+    connection: AsyncConnection, vpd: str, after: str = "", limit: int = MAX_PAGE_ROWS
 ) -> tuple[list[dict[str, Any]], str]:
     """Return a page of unresolved anomalies, and the next cursor (empty after the last page)."""
     elsewhere = exists().where(ITEMS.c.vpd == FINDINGS.c.vpd, ITEMS.c.reference == FINDINGS.c.reference)
     reason = case((and_(FINDINGS.c.reason == C.C102, elsewhere), literal(str(C.C103))), else_=FINDINGS.c.reason)
-    place = tuple_(FINDINGS.c.file, FINDINGS.c.line, FINDINGS.c.reason)
+    sort_key = tuple_(FINDINGS.c.file, FINDINGS.c.line, FINDINGS.c.reason)
     on = and_(*(ANSWERS.c[name] == FINDINGS.c[name] for name in ("vpd", "file", "line")))
     query = (
         select(FINDINGS, reason.label("now"), ANSWERS.c.position)
@@ -131,24 +131,24 @@ async def unmatched(
     )
     if after:
         file, line, last = after.rsplit("~", 2)
-        query = query.where(place > tuple_(literal(file), literal(int(line)), literal(last)))
+        query = query.where(sort_key > tuple_(literal(file), literal(int(line)), literal(last)))
     rows = list(await connection.execute(query.limit(limit)))
-    found = [
+    entries = [
         {
-            **about(row.now), "file": row.file, "line": row.line, "reference": row.reference,
+            **describe_code(row.now), "file": row.file, "line": row.line, "reference": row.reference,
             "sent_file": row.sent_file, "position": row.position or 0, "found_at": row.found_at.isoformat(),
         }
         for row in rows
     ]  # fmt: skip
-    return found, f"{rows[-1].file}~{rows[-1].line}~{rows[-1].reason}" if len(rows) == limit else ""
+    return entries, f"{rows[-1].file}~{rows[-1].line}~{rows[-1].reason}" if len(rows) == limit else ""
 
 
-async def nights(
+async def daily_totals(
     connection: AsyncConnection, vpd: str, *, since: date | None = None, until: date | None = None
 ) -> list[dict[str, Any]]:
     """Return each day's totals, newest first, with open references. Sent = confirmed + refused + open."""
-    columns = {"vpd": vpd, "since": since, "until": until, "most": MOST}
-    rows = list(await connection.execute(_NIGHTS, columns))
+    columns = {"vpd": vpd, "since": since, "until": until, "most": MAX_PAGE_ROWS}
+    rows = list(await connection.execute(_DAILY_TOTALS, columns))
     return [
         {
             "day": row.sent_on.isoformat(), "files": row.files, "sent": row.sent, "confirmed": row.confirmed,
@@ -159,8 +159,8 @@ async def nights(
     ]  # fmt: skip
 
 
-async def sent_files(
-    connection: AsyncConnection, vpd: str, after: str = "", limit: int = MOST, *, only: str = ""
+async def list_sent_files(
+    connection: AsyncConnection, vpd: str, after: str = "", limit: int = MAX_PAGE_ROWS, *, only: str = ""
 ) -> tuple[list[dict[str, Any]], str]:
     """Return a page of completion files (or just ``only``), newest first, and the next cursor.
 
@@ -175,7 +175,7 @@ async def sent_files(
         "most": limit,
     }
     rows = list(await connection.execute(_FILES, columns))
-    found = [
+    entries = [
         {
             "file": row.sent_file, "sent_at": row.sent_at.isoformat(), "day": row.sent_on.isoformat(),
             "sent": row.sent, "confirmed": row.confirmed, "refused": row.refused,
@@ -184,15 +184,15 @@ async def sent_files(
         }
         for row in rows
     ]  # fmt: skip
-    return found, f"{rows[-1].sent_on.isoformat()}~{rows[-1].sent_file}" if len(rows) == limit else ""
+    return entries, f"{rows[-1].sent_on.isoformat()}~{rows[-1].sent_file}" if len(rows) == limit else ""
 
 
-NAMED: Final = 100
+MAX_LISTED_REFERENCES: Final = 100
 """Open references listed for a file or a day. `list --state open` shows them all."""
 
 _OPEN_OF: Final = (
     "(SELECT i.reference FROM confirmations.items i WHERE i.vpd = f.vpd AND i.state = 'open' AND {same} "
-    f"ORDER BY i.sent_file, i.position LIMIT {NAMED})"
+    f"ORDER BY i.sent_file, i.position LIMIT {MAX_LISTED_REFERENCES})"
 )
 _OVERDUE_OF: Final = (
     "(SELECT CAST(count(*) AS int) FROM confirmations.items i WHERE i.vpd = f.vpd AND i.state = 'open' AND {same} "
@@ -201,7 +201,7 @@ _OVERDUE_OF: Final = (
 _SAME_FILE: Final = "i.sent_file = f.sent_file"
 _SAME_DAY: Final = "i.sent_on = f.sent_on"
 
-_NIGHTS: Final = text(
+_DAILY_TOTALS: Final = text(
     f"SELECT f.*, ARRAY{_OPEN_OF.format(same=_SAME_DAY)} AS named, {_OVERDUE_OF.format(same=_SAME_DAY)} AS overdue "
     "FROM (SELECT vpd, sent_on, CAST(count(*) AS int) AS files, CAST(sum(sent) AS int) AS sent, "
     "CAST(sum(confirmed) AS int) AS confirmed, CAST(sum(refused) AS int) AS refused FROM confirmations.sent_files "

@@ -3,28 +3,28 @@
 from collections.abc import Sequence
 from typing import Any
 
-from shared.answers.remedies import remedy
-from shared.answers.words import REMEDIES
+from shared.answers.remedies import get_remedy
+from shared.answers.words import NEXT_STEPS
 
 
-def stands(told: Any, items: Sequence[dict[str, Any]], differences: Sequence[dict[str, Any]]) -> dict[str, str]:  # noqa: ANN401 - a row
+def describe_status(completion: Any, items: Sequence[dict[str, Any]], differences: Sequence[dict[str, Any]]) -> dict[str, str]:  # noqa: ANN401 - a row
     """Return the state, code and next step, from the newest item and the LMS's latest report.
 
     ``completion`` is the stored completion, or None if only its items are known.
     """
-    withdrawn = told is not None and told.withdrawn > told.revision
+    withdrawn = completion is not None and completion.withdrawn > completion.revision
     if not items:
-        return _before_sending(told, withdrawn=withdrawn)
+        return _unsent_status(completion, withdrawn=withdrawn)
     last = items[-1]
     if last["state"] == "open":
-        return _open(last)
+        return _open_status(last)
     if last["state"] == "rejected":
-        return _said("refused", last["code"], REMEDIES[remedy(last["code"])])
+        return _status("refused", last["code"], NEXT_STEPS[get_remedy(last["code"])])
     state = "withdrawn" if last["sent"]["change"] == "withdrawal" else "confirmed"
-    return _said(state, last["code"], _after(state, withdrawn=withdrawn, differs=bool(differences)))
+    return _status(state, last["code"], _next_step(state, withdrawn=withdrawn, differs=bool(differences)))
 
 
-def _after(state: str, *, withdrawn: bool, differs: bool) -> str:
+def _next_step(state: str, *, withdrawn: bool, differs: bool) -> str:
     if state == "withdrawn":
         return "nothing; ESR has given it back"
     if withdrawn:
@@ -32,19 +32,19 @@ def _after(state: str, *, withdrawn: bool, differs: bool) -> str:
     return "a later full file of ESR shows something else; an operator compares" if differs else "nothing"
 
 
-def _before_sending(told: Any, *, withdrawn: bool) -> dict[str, str]:  # noqa: ANN401 - a row
-    if told is None or withdrawn:
-        return _said("withdrawn", "", "nothing; ESR was never told")
-    if told.withheld >= max(told.revision, 1):
-        return _said("withheld", told.withheld_code, "sent once the cause has gone")
-    return _said("waiting", "", "goes with the next completion file")
+def _unsent_status(completion: Any, *, withdrawn: bool) -> dict[str, str]:  # noqa: ANN401 - a row
+    if completion is None or withdrawn:
+        return _status("withdrawn", "", "nothing; ESR was never told")
+    if completion.withheld >= max(completion.revision, 1):
+        return _status("withheld", completion.withheld_code, "sent once the cause has gone")
+    return _status("waiting", "", "goes with the next completion file")
 
 
-def _open(item: dict[str, Any]) -> dict[str, str]:
+def _open_status(item: dict[str, Any]) -> dict[str, str]:
     if item["overdue"]:
-        return _said("overdue", "", "a late answer still settles it; else it is sent again, or an operator decides")
-    return _said("open", "", f"ESR answers by {item['due_at']}" if item.get("due_at") else "ESR answers")
+        return _status("overdue", "", "a late answer still settles it; else it is sent again, or an operator decides")
+    return _status("open", "", f"ESR answers by {item['due_at']}" if item.get("due_at") else "ESR answers")
 
 
-def _said(state: str, code: str, following: str) -> dict[str, str]:
-    return {"state": state, "code": code, "next": following}
+def _status(state: str, code: str, next_step: str) -> dict[str, str]:
+    return {"state": state, "code": code, "next": next_step}

@@ -12,15 +12,15 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations.locks import FileKey
 
-SILENT: Final = "DUPLICATE"
+DUPLICATE_STATUS: Final = "DUPLICATE"
 """Status of a file confirmation whose records are ignored because they were confirmed earlier."""
 
-MOST: Final = 2000
+MAX_LINES_PER_TRANSACTION: Final = 2000
 """Limits a transaction even if many lines were waiting for a missing one."""
 
 
 @dataclass(slots=True)
-class Attributed:
+class Attribution:
     """The result of attributing the lines of confirmation files."""
 
     pairs: set[tuple[str, str, str]] = field(default_factory=set)
@@ -40,74 +40,74 @@ class Attributed:
             await connection.execute(statement, columns)
 
 
-async def attribute(
-    connection: AsyncConnection, key: FileKey, lines: Collection[int], found: Attributed, *, first: bool = True
+async def attribute_lines(
+    connection: AsyncConnection, key: FileKey, lines: Collection[int], attribution: Attribution, *, first: bool = True
 ) -> None:
     """Attribute the confirmations in one file. ``lines`` are those just received.
 
     Locks the confirmation file and writes nothing. ``first`` is false when continuing a file listed in ``more``.
     """
-    of = {"vpd": key[0], "file": key[1]}
-    held = (await connection.execute(_LOCK, of)).one()
-    upto, more = await _extend(connection, of, held.prefix, complete=held.complete)
+    params = {"vpd": key[0], "file": key[1]}
+    stored = (await connection.execute(_LOCK, params)).one()
+    upto, more = await _extend_prefix(connection, params, stored.prefix, complete=stored.complete)
     if more:
-        found.more.add(key)
-    heads = list(await connection.execute(_HEADS, of))
-    late = [head.line for head in heads if first and head.line in lines and head.line <= held.prefix]
-    after = min([held.prefix, *late])
-    rows = list(await connection.execute(_ANSWERS, of | {"after": after, "upto": upto, "lines": sorted(lines)}))
+        attribution.more.add(key)
+    headers = list(await connection.execute(_HEADERS, params))
+    late = [header.line for header in headers if first and header.line in lines and header.line <= stored.prefix]
+    after = min([stored.prefix, *late])
+    rows = list(await connection.execute(_ANSWERS, params | {"after": after, "upto": upto, "lines": sorted(lines)}))
     changed: list[tuple[int, Any]] = []
     for row in rows:
-        head = _head_of(row.line, heads) if row.line <= upto else None
-        if head is None:
-            found.waiting.append((*key, row.line))
+        header = _preceding_header(row.line, headers) if row.line <= upto else None
+        if header is None:
+            attribution.waiting.append((*key, row.line))
             continue
-        if row.head != head.line:
-            changed.append((row.line, head))
+        if row.head != header.line:
+            changed.append((row.line, header))
             if row.head:
-                found.pairs.add((key[0], row.sent_file, row.reference))
-        found.pairs.add((key[0], head.sent_file, row.reference))
+                attribution.pairs.add((key[0], row.sent_file, row.reference))
+        attribution.pairs.add((key[0], header.sent_file, row.reference))
     if changed:
-        found.writes.append((_ATTRIBUTE, of | _columns(changed)))
-    if held.complete:
-        found.writes.append((_SEEN, of))
-    if upto != held.prefix:
-        found.writes.append((_PREFIX, of | {"prefix": upto}))
-    found.files |= {(key[0], head.sent_file) for head in heads if held.complete or head.line in lines}
+        attribution.writes.append((_ATTRIBUTE, params | _columns(changed)))
+    if stored.complete:
+        attribution.writes.append((_UPDATE_SEEN_COUNTS, params))
+    if upto != stored.prefix:
+        attribution.writes.append((_SET_PREFIX, params | {"prefix": upto}))
+    attribution.files |= {(key[0], header.sent_file) for header in headers if stored.complete or header.line in lines}
 
 
-async def _extend(connection: AsyncConnection, of: dict[str, Any], prefix: int, *, complete: bool) -> tuple[int, bool]:
+async def _extend_prefix(connection: AsyncConnection, params: dict[str, Any], prefix: int, *, complete: bool) -> tuple[int, bool]:
     """Return the last line of the gapless prefix, and whether more lines may remain after this batch."""
-    lines = list(await connection.scalars(_KNOWN, of | {"prefix": prefix, "most": MOST}))
+    lines = list(await connection.scalars(_RECEIVED_LINES, params | {"prefix": prefix, "most": MAX_LINES_PER_TRANSACTION}))
     for line in lines:
         if line != prefix + 1 and not complete:
             return prefix, False
         prefix = line
-    return prefix, len(lines) == MOST
+    return prefix, len(lines) == MAX_LINES_PER_TRANSACTION
 
 
-def _head_of(line: int, heads: Sequence[Row[Any]]) -> Row[Any] | None:
-    return next((head for head in reversed(heads) if head.line < line), None)
+def _preceding_header(line: int, headers: Sequence[Row[Any]]) -> Row[Any] | None:
+    return next((header for header in reversed(headers) if header.line < line), None)
 
 
 def _columns(changed: Sequence[tuple[int, Any]]) -> dict[str, Any]:
     return {
         "line": [line for line, _ in changed],
-        "sent_file": [head.sent_file for _, head in changed],
-        "head": [head.line for _, head in changed],
-        "void": [head.status == SILENT for _, head in changed],
+        "sent_file": [header.sent_file for _, header in changed],
+        "head": [header.line for _, header in changed],
+        "void": [header.status == DUPLICATE_STATUS for _, header in changed],
     }
 
 
 _LOCK: Final = text("SELECT prefix, complete FROM confirmations.cmc_files WHERE (vpd, file) = (:vpd, :file) FOR UPDATE")
 
-_KNOWN: Final = text(
+_RECEIVED_LINES: Final = text(
     "SELECT line FROM confirmations.answers WHERE (vpd, file) = (:vpd, :file) AND line > :prefix UNION ALL "
     "SELECT line FROM confirmations.file_answers WHERE (vpd, file) = (:vpd, :file) AND line > :prefix ORDER BY 1 "
     "LIMIT :most"
 )
 
-_HEADS: Final = text(
+_HEADERS: Final = text(
     "SELECT line, sent_file, status FROM confirmations.file_answers WHERE (vpd, file) = (:vpd, :file) ORDER BY line"
 )
 
@@ -122,9 +122,9 @@ _ATTRIBUTE: Final = text(
     "AS t(line, sent_file, head, void) WHERE (a.vpd, a.file, a.line) = (:vpd, :file, t.line)"
 )
 
-_PREFIX: Final = text("UPDATE confirmations.cmc_files SET prefix = :prefix WHERE (vpd, file) = (:vpd, :file)")
+_SET_PREFIX: Final = text("UPDATE confirmations.cmc_files SET prefix = :prefix WHERE (vpd, file) = (:vpd, :file)")
 
-_SEEN: Final = text(
+_UPDATE_SEEN_COUNTS: Final = text(
     "UPDATE confirmations.file_answers h SET seen_success = s.success, seen_warned = s.warned, seen_failed = s.failed "
     "FROM (SELECT head, count(*) FILTER (WHERE status = 'SUCCESS') AS success, "
     "count(*) FILTER (WHERE status = 'SUCCESS' AND kind = 'WARNING') AS warned, "

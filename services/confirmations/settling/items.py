@@ -9,172 +9,172 @@ from sqlalchemy import Row
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations import locks
-from services.confirmations.domain import Detail, FileAnswer, Item, Outcome, Settled, naming_others, settle
-from services.confirmations.intake import CMC
+from services.confirmations.domain import ConfirmationDetail, FileConfirmation, SentItem, ItemOutcome, MatchResult, files_naming_others, match_confirmations
+from services.confirmations.intake import CMC_STREAM
 from services.confirmations.locks import FileKey
 from services.confirmations.metrics import count_refusals
 from services.confirmations.settling import oddities
 from services.confirmations.settling import rows as settled_rows
-from services.confirmations.settling.attribution import SILENT, Attributed, attribute
-from services.confirmations.settling.file_answers import head_findings, whole_file
-from services.confirmations.settling.oddities import Pair
+from services.confirmations.settling.attribution import DUPLICATE_STATUS, Attribution, attribute_lines
+from services.confirmations.settling.file_answers import header_anomalies, implied_outcome
+from services.confirmations.settling.oddities import ReferenceKey
 from shared import events
 from shared.accounting import Fate
-from shared.db.unit import Unit, Work
+from shared.db.unit import UnitOfWork, UnitOfWorkFactory
 
-REST: Final = 2000
+IMPLIED_BATCH_SIZE: Final = 2000
 """Items resolved in one transaction from their file's confirmation."""
 
-Lines = Mapping[FileKey, Collection[int]]
+LinesByFile = Mapping[FileKey, Collection[int]]
 """Lines received, by confirmation file."""
 
-Heads = Mapping[FileKey, Sequence[FileAnswer]]
+HeadersByFile = Mapping[FileKey, Sequence[FileConfirmation]]
 """File confirmations, by completion file."""
 
 
-class Settler:
+class ConfirmationMatcher:
     """Updates items from the confirmations stored so far. Any replica may run any method at any time."""
 
-    def __init__(self, work: Work, details: Mapping[str, Detail]) -> None:
+    def __init__(self, work: UnitOfWorkFactory, details: Mapping[str, ConfirmationDetail]) -> None:
         """``details``: which records each trust's confirmations list."""
         self._work = work
         self._details = details
 
-    async def answered(self, unit: Unit, lines: Lines, *, first: bool = True) -> Attributed:
+    async def match_lines(self, uow: UnitOfWork, lines: LinesByFile, *, first: bool = True) -> Attribution:
         """Match lines of confirmation files. Return their attribution, including files with lines remaining."""
-        found = Attributed()
+        attribution = Attribution()
         for key in sorted(lines):
-            await attribute(unit.connection, key, lines[key], found, first=first)
-        for vpd, file, line in found.waiting:
-            unit.settle(vpd, file, line, Fate.PARKED_NOTHING_SENT)
-        await self._settle(unit, found.pairs, found.files, found)
-        return found
+            await attribute_lines(uow.connection, key, lines[key], attribution, first=first)
+        for vpd, file, line in attribution.waiting:
+            uow.set_outcome(vpd, file, line, Fate.PARKED_NOTHING_SENT)
+        await self._match(uow, attribution.pairs, attribution.files, attribution)
+        return attribution
 
-    async def sent(self, unit: Unit, pairs: Collection[Pair]) -> set[FileKey]:
+    async def match_sent_items(self, uow: UnitOfWork, pairs: Collection[ReferenceKey]) -> set[FileKey]:
         """Match newly received items. Return their files."""
         files = {pair[:2] for pair in pairs}
-        await self._settle(unit, set(pairs), files, Attributed())
+        await self._match(uow, set(pairs), files, Attribution())
         return files
 
-    async def rest(self, files: Collection[FileKey]) -> None:
+    async def apply_file_outcomes(self, files: Collection[FileKey]) -> None:
         """Apply file confirmations to items with none of their own, in as many transactions as needed."""
         for file in sorted(files):
             position = 0
             while position >= 0:
-                async with self._work.unit() as unit:
-                    position = await self._rest(unit, file, position)
-                count_refusals(unit.messages, self._work.metrics)
+                async with self._work.unit() as uow:
+                    position = await self._apply_file_outcome_batch(uow, file, position)
+                count_refusals(uow.messages, self._work.metrics)
 
-    async def _rest(self, unit: Unit, file: FileKey, position: int) -> int:
-        await locks.sent_files(unit.connection, [file])
-        heads = await self._file_answers(unit.connection, [file])
-        whole = whole_file(heads.get(file, ()), self._detail(file))
-        if whole is None:
+    async def _apply_file_outcome_batch(self, uow: UnitOfWork, file: FileKey, position: int) -> int:
+        await locks.lock_sent_files(uow.connection, [file])
+        headers = await self._load_headers(uow.connection, [file])
+        implied = implied_outcome(headers.get(file, ()), self._detail(file))
+        if implied is None:
             return -1
-        rows = await settled_rows.without_answer(unit.connection, file, whole.version, position, REST)
-        await self._pairs(unit, {(*file, row.reference) for row in rows}, heads)
-        return rows[-1].position if len(rows) == REST else -1
+        rows = await settled_rows.list_unconfirmed_items(uow.connection, file, implied.version, position, IMPLIED_BATCH_SIZE)
+        await self._match_references(uow, {(*file, row.reference) for row in rows}, headers)
+        return rows[-1].position if len(rows) == IMPLIED_BATCH_SIZE else -1
 
-    async def _settle(self, unit: Unit, pairs: set[Pair], files: set[FileKey], found: Attributed) -> None:
+    async def _match(self, uow: UnitOfWork, pairs: set[ReferenceKey], files: set[FileKey], attribution: Attribution) -> None:
         files = files | {pair[:2] for pair in pairs}
-        known = await locks.sent_files(unit.connection, files)
-        await found.write(unit.connection)
-        await self._pairs(unit, pairs, await self._file_answers(unit.connection, files))
-        await self._heads(unit, {file for file, sent in known.items() if sent}, files)
+        known = await locks.lock_sent_files(uow.connection, files)
+        await attribution.write(uow.connection)
+        await self._match_references(uow, pairs, await self._load_headers(uow.connection, files))
+        await self._process_headers(uow, {file for file, sent in known.items() if sent}, files)
 
-    async def _file_answers(self, connection: AsyncConnection, files: Iterable[FileKey]) -> Heads:
-        heads: dict[FileKey, list[FileAnswer]] = defaultdict(list)
-        for row in await settled_rows.heads(connection, files):
-            heads[row.vpd, row.sent_file].append(settled_rows.as_head(row))
-        return heads
+    async def _load_headers(self, connection: AsyncConnection, files: Iterable[FileKey]) -> HeadersByFile:
+        headers: dict[FileKey, list[FileConfirmation]] = defaultdict(list)
+        for row in await settled_rows.load_headers(connection, files):
+            headers[row.vpd, row.sent_file].append(settled_rows.row_to_header(row))
+        return headers
 
-    def _detail(self, file: FileKey) -> Detail:
+    def _detail(self, file: FileKey) -> ConfirmationDetail:
         return self._details.get(file[0], "every_record")
 
-    async def _pairs(self, unit: Unit, pairs: Collection[Pair], heads: Heads) -> None:
+    async def _match_references(self, uow: UnitOfWork, pairs: Collection[ReferenceKey], headers: HeadersByFile) -> None:
         """Match the items of each reference in a file."""
-        items, answers = await settled_rows.load(unit.connection, pairs)
-        changed: list[tuple[Row[Any], Item]] = []
-        results: dict[Pair, Settled] = {}
+        items, answers = await settled_rows.load_references(uow.connection, pairs)
+        changed: list[tuple[Row[Any], SentItem]] = []
+        results: dict[ReferenceKey, MatchResult] = {}
         for pair in sorted(set(items) | set(answers)):
-            file, held, said = pair[:2], items.get(pair, []), answers.get(pair, [])
-            before = [settled_rows.as_item(row) for row in held]
-            whole = whole_file(heads.get(file, ()), self._detail(file), naming_others(before, said))
-            result = settle(before, said, whole)
+            file, item_rows, confirmations = pair[:2], items.get(pair, []), answers.get(pair, [])
+            before = [settled_rows.row_to_item(row) for row in item_rows]
+            implied = implied_outcome(headers.get(file, ()), self._detail(file), files_naming_others(before, confirmations))
+            result = match_confirmations(before, confirmations, implied)
             results[pair] = result
             for version, fate in result.fates.items():
-                unit.settle(pair[0], version.file, version.line, fate)
-            changed += [(row, now) for row, was, now in zip(held, before, result.items, strict=True) if was != now]
-        await self._save(unit, changed)
-        await settled_rows.save_fits(unit.connection, {pair for pair in answers if pair in items})
-        await oddities.save_findings(unit.connection, results)
+                uow.set_outcome(pair[0], version.file, version.line, fate)
+            changed += [(row, item) for row, previous, item in zip(item_rows, before, result.items, strict=True) if previous != item]
+        await self._save(uow, changed)
+        await settled_rows.mark_matched(uow.connection, {pair for pair in answers if pair in items})
+        await oddities.save_item_anomalies(uow.connection, results)
 
-    async def _save(self, unit: Unit, changed: Collection[tuple[Row[Any], Item]]) -> None:
+    async def _save(self, uow: UnitOfWork, changed: Collection[tuple[Row[Any], SentItem]]) -> None:
         counts: dict[FileKey, Counter[str]] = defaultdict(Counter)
-        moment = self._work.clock.now()
+        timestamp = self._work.clock.now()
         rows = []
-        for row, now in changed:
-            news = settled_rows.as_item(row).outcome != now.outcome
-            revision = row.revision + news
-            rows.append(_columns(row, now, revision, moment if news else row.settled_at))
+        for row, item in changed:
+            is_changed = settled_rows.row_to_item(row).outcome != item.outcome
+            revision = row.revision + is_changed
+            rows.append(_columns(row, item, revision, timestamp if is_changed else row.settled_at))
             counts[row.vpd, row.sent_file][row.state] -= 1
-            counts[row.vpd, row.sent_file][now.outcome.state] += 1
-            if news:
-                announce(unit, row, now, revision)
-        await settled_rows.save(unit.connection, rows)
-        await settled_rows.count(unit.connection, counts)
+            counts[row.vpd, row.sent_file][item.outcome.state] += 1
+            if is_changed:
+                publish_item_outcome(uow, row, item, revision)
+        await settled_rows.save_items(uow.connection, rows)
+        await settled_rows.add_counts(uow.connection, counts)
 
-    async def _heads(self, unit: Unit, known: set[FileKey], files: Iterable[FileKey]) -> None:
+    async def _process_headers(self, uow: UnitOfWork, known: set[FileKey], files: Iterable[FileKey]) -> None:
         """Publish the confirmations of sent files once, and record their anomalies."""
-        rows = await settled_rows.heads(unit.connection, files)
+        rows = await settled_rows.load_headers(uow.connection, files)
         failed = {(row.vpd, row.sent_file) for row in rows if row.status == "FAIL"}
-        confirmed = await settled_rows.with_confirmed(unit.connection, failed)
+        confirmed = await settled_rows.files_with_confirmed_records(uow.connection, failed)
         findings: dict[tuple[str, str, int], tuple[Row[Any], set[str]]] = {}
         for row in rows:
             file = (row.vpd, row.sent_file)
             if file not in known:
-                unit.settle(row.vpd, row.file, row.line, Fate.PARKED_NOTHING_SENT)
+                uow.set_outcome(row.vpd, row.file, row.line, Fate.PARKED_NOTHING_SENT)
                 continue
-            odd = head_findings(settled_rows.as_head(row), self._detail(file), confirmed=file in confirmed)
-            findings[row.vpd, row.file, row.line] = (row, odd)
-            unit.settle(row.vpd, row.file, row.line, Fate.UNCHANGED if row.status == SILENT else Fate.APPLIED)
+            codes = header_anomalies(settled_rows.row_to_header(row), self._detail(file), confirmed=file in confirmed)
+            findings[row.vpd, row.file, row.line] = (row, codes)
+            uow.set_outcome(row.vpd, row.file, row.line, Fate.UNCHANGED if row.status == DUPLICATE_STATUS else Fate.APPLIED)
             if not row.known:
-                announce_file(unit, row)
-        await oddities.save_head_findings(unit.connection, findings)
+                publish_file_outcome(uow, row)
+        await oddities.save_header_anomalies(uow.connection, findings)
 
 
-def _columns(row: Row[Any], now: Item, revision: int, settled_at: datetime | None) -> dict[str, Any]:
+def _columns(row: Row[Any], item: SentItem, revision: int, settled_at: datetime | None) -> dict[str, Any]:
     return {
         "vpd": row.vpd, "sent_file": row.sent_file, "position": row.position,
-        "state": now.outcome.state, "code": now.outcome.code, "warning": now.outcome.warning,
-        "esr_record_id": now.outcome.esr_record_id, "revision": revision, "own": now.own,
-        "answer_file": now.version.file, "answer_no": now.version.file_no, "answer_line": now.version.line,
+        "state": item.outcome.state, "code": item.outcome.code, "warning": item.outcome.warning,
+        "esr_record_id": item.outcome.esr_record_id, "revision": revision, "own": item.own,
+        "answer_file": item.version.file, "answer_no": item.version.file_no, "answer_line": item.version.line,
         "settled_at": settled_at,
     }  # fmt: skip
 
 
-def announce(unit: Unit, row: Row[Any], now: Item, revision: int) -> None:
+def publish_item_outcome(uow: UnitOfWork, row: Row[Any], item: SentItem, revision: int) -> None:
     """Publish ESR's outcome for an item."""
-    said: Outcome = now.outcome
-    about: dict[str, Any] = {
-        "vpd": row.vpd, "cause": events.Cause(CMC, now.version.file, now.version.file_no), "reference": row.reference,
-        "person_id": row.person_id, "key": row.key, "code": said.code, "warning": said.warning,
+    outcome: ItemOutcome = item.outcome
+    fields: dict[str, Any] = {
+        "vpd": row.vpd, "cause": events.Cause(CMC_STREAM, item.version.file, item.version.file_no), "reference": row.reference,
+        "person_id": row.person_id, "key": row.key, "code": outcome.code, "warning": outcome.warning,
         "sent_file": row.sent_file, "position": row.position, "change": row.change, "revision": revision,
     }  # fmt: skip
-    if said.state == "confirmed":
+    if outcome.state == "confirmed":
         event: events.CompletionAnswer = events.CompletionConfirmed(
-            **about, esr_record_id=said.esr_record_id, competence_id=row.competence_id, achieved_on=row.achieved_on,
+            **fields, esr_record_id=outcome.esr_record_id, competence_id=row.competence_id, achieved_on=row.achieved_on,
             expires_on=row.expires_on,
         )  # fmt: skip
     else:
-        event = events.CompletionRejected(**about)
-    unit.emit(event, row.sent_file, row.position, revision)
+        event = events.CompletionRejected(**fields)
+    uow.emit(event, row.sent_file, row.position, revision)
 
 
-def announce_file(unit: Unit, row: Row[Any]) -> None:
+def publish_file_outcome(uow: UnitOfWork, row: Row[Any]) -> None:
     """Publish ESR's outcome for a whole file."""
     event = events.CompletionFileAnswered(
-        vpd=row.vpd, cause=events.Cause(CMC, row.file, row.file_no), sent_file=row.sent_file, status=row.status,
+        vpd=row.vpd, cause=events.Cause(CMC_STREAM, row.file, row.file_no), sent_file=row.sent_file, status=row.status,
         code=row.code,
     )  # fmt: skip
-    unit.emit(event, row.file, row.line)
+    uow.emit(event, row.file, row.line)

@@ -9,24 +9,24 @@ from typing import Any, Final
 from sqlalchemy import Row, and_, bindparam, select, text, tuple_, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.confirmations.domain import Answer, FileAnswer, Item, Outcome, Said, outcome_of
+from services.confirmations.domain import RecordConfirmation, FileConfirmation, SentItem, ItemOutcome, CfdFields, parse_outcome
 from services.confirmations.locks import FileKey
 from services.confirmations.schema import ITEMS
 from services.confirmations.settling import oddities
-from services.confirmations.settling.oddities import Pair
+from services.confirmations.settling.oddities import ReferenceKey
 from shared.facts import Version
 
 
-def as_item(row: Row[Any]) -> Item:
+def row_to_item(row: Row[Any]) -> SentItem:
     """Convert a row to an item."""
-    outcome = Outcome(row.state, row.code, row.warning, row.esr_record_id)
+    outcome = ItemOutcome(row.state, row.code, row.warning, row.esr_record_id)
     version = Version(row.answer_file, row.answer_no, row.answer_line)
-    return Item(row.position, row.change, outcome, version, row.own, row.person_id)
+    return SentItem(row.position, row.change, outcome, version, row.own, row.person_id)
 
 
-def as_head(row: Row[Any]) -> FileAnswer:
+def row_to_header(row: Row[Any]) -> FileConfirmation:
     """Convert a row to a file confirmation."""
-    return FileAnswer(
+    return FileConfirmation(
         Version(row.file, row.file_no, row.line),
         row.status,
         row.code,
@@ -36,41 +36,41 @@ def as_head(row: Row[Any]) -> FileAnswer:
     )
 
 
-def _as_answer(row: Row[Any]) -> Answer:
-    said = Said(
+def _row_to_confirmation(row: Row[Any]) -> RecordConfirmation:
+    fields = CfdFields(
         echoed_reference=row.reference, load_status=row.status, message_type=row.kind, message_code=row.code,
         esr_record_id=row.esr_record_id,
     )  # fmt: skip
     version = Version(row.file, row.file_no, row.line)
-    return Answer(version, outcome_of(said), row.position, row.record_type, row.person_id, row.void)
+    return RecordConfirmation(version, parse_outcome(fields), row.position, row.record_type, row.person_id, row.void)
 
 
-async def load(
-    connection: AsyncConnection, pairs: Collection[Pair]
-) -> tuple[dict[Pair, list[Row[Any]]], dict[Pair, list[Answer]]]:
+async def load_references(
+    connection: AsyncConnection, pairs: Collection[ReferenceKey]
+) -> tuple[dict[ReferenceKey, list[Row[Any]]], dict[ReferenceKey, list[RecordConfirmation]]]:
     """Return the items (locked) and the confirmations for each reference in a file."""
-    columns = _pairs(pairs)
-    items: dict[Pair, list[Row[Any]]] = defaultdict(list)
-    answers: dict[Pair, list[Answer]] = defaultdict(list)
+    columns = _reference_columns(pairs)
+    items: dict[ReferenceKey, list[Row[Any]]] = defaultdict(list)
+    answers: dict[ReferenceKey, list[RecordConfirmation]] = defaultdict(list)
     for row in await connection.execute(_ITEMS, columns):
         items[row.vpd, row.sent_file, row.reference].append(row)
     for row in await connection.execute(_ANSWERS, columns):
-        answers[row.vpd, row.sent_file, row.reference].append(_as_answer(row))
+        answers[row.vpd, row.sent_file, row.reference].append(_row_to_confirmation(row))
     return items, answers
 
 
-async def heads(connection: AsyncConnection, files: Iterable[FileKey]) -> list[Row[Any]]:
+async def load_headers(connection: AsyncConnection, files: Iterable[FileKey]) -> list[Row[Any]]:
     """Return every file confirmation for these completion files."""
-    return list(await connection.execute(_HEADS, _files(files)))
+    return list(await connection.execute(_HEADERS, _file_columns(files)))
 
 
-async def with_confirmed(connection: AsyncConnection, files: Iterable[FileKey]) -> set[FileKey]:
+async def files_with_confirmed_records(connection: AsyncConnection, files: Iterable[FileKey]) -> set[FileKey]:
     """Return the completion files with at least one individually confirmed record."""
-    return {(row.vpd, row.sent_file) for row in await connection.execute(_CONFIRMED, _files(files))}
+    return {(row.vpd, row.sent_file) for row in await connection.execute(_CONFIRMED, _file_columns(files))}
 
 
-async def without_answer(
-    connection: AsyncConnection, file: FileKey, settled_by: Version, after: int, most: int
+async def list_unconfirmed_items(
+    connection: AsyncConnection, file: FileKey, settled_by: Version, after: int, limit: int
 ) -> list[Row[Any]]:
     """Return a file's items that have no confirmation of their own and were not resolved by ``settled_by``."""
     query = (
@@ -84,10 +84,10 @@ async def without_answer(
         )
         .order_by(ITEMS.c.position)
     )
-    return list(await connection.execute(query.limit(most)))
+    return list(await connection.execute(query.limit(limit)))
 
 
-async def save(connection: AsyncConnection, rows: Sequence[dict[str, Any]]) -> None:
+async def save_items(connection: AsyncConnection, rows: Sequence[dict[str, Any]]) -> None:
     """Store the items' outcomes."""
     if rows:
         keys = ("vpd", "sent_file", "position")
@@ -96,11 +96,11 @@ async def save(connection: AsyncConnection, rows: Sequence[dict[str, Any]]) -> N
             .where(and_(*(ITEMS.c[name] == bindparam(f"of_{name}") for name in keys)))
             .values({name: bindparam(f"to_{name}") for name in rows[0] if name not in keys})
         )
-        named = [{f"{'of' if name in keys else 'to'}_{name}": value for name, value in row.items()} for row in rows]
-        await connection.execute(statement, named)
+        params = [{f"{'of' if name in keys else 'to'}_{name}": value for name, value in row.items()} for row in rows]
+        await connection.execute(statement, params)
 
 
-async def count(connection: AsyncConnection, counts: Mapping[FileKey, Counter[str]]) -> None:
+async def add_counts(connection: AsyncConnection, counts: Mapping[FileKey, Counter[str]]) -> None:
     """Add to the counts of completion files."""
     if counts:
         files = sorted(counts)
@@ -108,22 +108,22 @@ async def count(connection: AsyncConnection, counts: Mapping[FileKey, Counter[st
             "confirmed": [counts[file]["confirmed"] for file in files],
             "refused": [counts[file]["rejected"] for file in files],
         }
-        await connection.execute(_COUNT, _files(files) | columns)
+        await connection.execute(_COUNT, _file_columns(files) | columns)
 
 
-async def save_fits(connection: AsyncConnection, pairs: Collection[Pair]) -> None:
+async def mark_matched(connection: AsyncConnection, pairs: Collection[ReferenceKey]) -> None:
     """Mark the confirmations of these references as matched."""
     if pairs:
-        rows = list(await connection.execute(_FITS, _pairs(pairs)))
-        await oddities.mend(connection, [(row.vpd, row.file, row.line) for row in rows if row.told], oddities.UNFIT)
+        rows = list(await connection.execute(_MARK_MATCHED, _reference_columns(pairs)))
+        await oddities.resolve_anomalies(connection, [(row.vpd, row.file, row.line) for row in rows if row.told], oddities.UNMATCHED_CODES)
 
 
-def _pairs(pairs: Collection[Pair]) -> dict[str, list[str]]:
+def _reference_columns(pairs: Collection[ReferenceKey]) -> dict[str, list[str]]:
     ordered = sorted(pairs)
-    return {name: [pair[place] for pair in ordered] for place, name in enumerate(("vpd", "file", "reference"))}
+    return {name: [pair[index] for pair in ordered] for index, name in enumerate(("vpd", "file", "reference"))}
 
 
-def _files(files: Iterable[FileKey]) -> dict[str, Any]:
+def _file_columns(files: Iterable[FileKey]) -> dict[str, Any]:
     ordered = sorted(set(files))
     return {"vpd": [vpd for vpd, _ in ordered], "file": [file for _, file in ordered]}
 
@@ -141,7 +141,7 @@ _ITEMS: Final = text(
 
 _ANSWERS: Final = text(f"SELECT a.* FROM confirmations.answers a {_OF_PAIRS} ORDER BY a.vpd, a.file, a.line")
 
-_HEADS: Final = text(
+_HEADERS: Final = text(
     "SELECT h.*, c.complete FROM confirmations.file_answers h "
     f"{_OF_FILES} JOIN confirmations.cmc_files c ON (c.vpd, c.file) = (h.vpd, h.file) ORDER BY h.vpd, h.file, h.line"
 )
@@ -158,7 +158,7 @@ _COUNT: Final = text(
     "AS t(vpd, sent_file, confirmed, refused) WHERE (f.vpd, f.sent_file) = (t.vpd, t.sent_file)"
 )
 
-_FITS: Final = text(
+_MARK_MATCHED: Final = text(
     "UPDATE confirmations.answers a SET fits = true FROM unnest(CAST(:vpd AS text[]), CAST(:file AS text[]), "
     "CAST(:reference AS text[])) AS t(vpd, sent_file, reference) WHERE (a.vpd, a.sent_file, a.reference) = "
     "(t.vpd, t.sent_file, t.reference) AND NOT a.fits RETURNING a.vpd, a.file, a.line, a.told"

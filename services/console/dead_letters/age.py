@@ -9,49 +9,49 @@ import structlog
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.limits import Limits
-from shared.db.unit import Work
+from services.console.limits import DeadLetterLimits
+from shared.db.unit import UnitOfWorkFactory
 
 log = structlog.get_logger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
-class Oldest:
+class OldestLetter:
     """A trust's oldest open dead letter."""
 
     id: str
     first_at: datetime
 
 
-class Watch:
+class AgeMonitor:
     """Checks the age of each trust's oldest open dead letter."""
 
-    def __init__(self, work: Work, vpds: Sequence[str], limits: Limits | None = None) -> None:
+    def __init__(self, work: UnitOfWorkFactory, vpds: Sequence[str], limits: DeadLetterLimits | None = None) -> None:
         self._work = work
         self._vpds = vpds
-        self._limits = limits or Limits()
+        self._limits = limits or DeadLetterLimits()
         self._alarmed: set[str] = set()
 
     async def run(self) -> int:
         """Update every trust's gauges, and log each alarm once when it starts. Returns 0: no work remains."""
         now = self._work.clock.now()
         async with self._work.reading() as connection:
-            found = await oldest(connection, self._vpds, now)
+            oldest_by_trust = await find_oldest(connection, self._vpds, now)
         for vpd in self._vpds:
-            told = self._told(found.get(vpd), now)
-            self._work.metrics.dead_letter_oldest_seconds.labels(vpd).set(told["oldest_seconds"])
-            self._work.metrics.dead_letter_alarm.labels(vpd).set(1 if told["alarm"] else 0)
-            if told["alarm"] and vpd not in self._alarmed:
-                log.error("dead letters wait for too long", vpd=vpd, seconds=told["oldest_seconds"])
-            (self._alarmed.add if told["alarm"] else self._alarmed.discard)(vpd)
+            status = self._describe(oldest_by_trust.get(vpd), now)
+            self._work.metrics.dead_letter_oldest_seconds.labels(vpd).set(status["oldest_seconds"])
+            self._work.metrics.dead_letter_alarm.labels(vpd).set(1 if status["alarm"] else 0)
+            if status["alarm"] and vpd not in self._alarmed:
+                log.error("dead letters wait for too long", vpd=vpd, seconds=status["oldest_seconds"])
+            (self._alarmed.add if status["alarm"] else self._alarmed.discard)(vpd)
         return 0
 
-    async def alarm(self, connection: AsyncConnection, vpd: str) -> dict[str, Any]:
+    async def get_alarm(self, connection: AsyncConnection, vpd: str) -> dict[str, Any]:
         """Return a trust's oldest open dead letter, its age, and whether that exceeds the limit."""
         now = self._work.clock.now()
-        return self._told((await oldest(connection, [vpd], now)).get(vpd), now)
+        return self._describe((await find_oldest(connection, [vpd], now)).get(vpd), now)
 
-    def _told(self, row: Oldest | None, now: datetime) -> dict[str, Any]:
+    def _describe(self, row: OldestLetter | None, now: datetime) -> dict[str, Any]:
         seconds = int((now - row.first_at).total_seconds()) if row else 0
         return {
             "oldest": row.id if row else None,
@@ -61,10 +61,10 @@ class Watch:
         }
 
 
-async def oldest(connection: AsyncConnection, vpds: Sequence[str], now: datetime) -> dict[str, Oldest]:
+async def find_oldest(connection: AsyncConnection, vpds: Sequence[str], now: datetime) -> dict[str, OldestLetter]:
     """Return the oldest open letter that is not held, of each of these trusts that has one."""
     rows = await connection.execute(_OLDEST, {"vpds": list(vpds), "now": now})
-    return {row.vpd: Oldest(row.id, row.first_at) for row in rows}
+    return {row.vpd: OldestLetter(row.id, row.first_at) for row in rows}
 
 
 _OLDEST: Final = text(

@@ -19,19 +19,19 @@ from shared.config import BridgeConfig
 from shared.esr.faults import RecordCode
 from shared.esr.profile import Profile, load_profile
 from shared.lms.files.subjects import SUBJECTS, Subject
-from shared.lms.files.wrong import LONGEST_TEXT
+from shared.lms.files.wrong import MAX_FIELD_LENGTH
 from shared.messaging.message import Message
-from shared.saved.spoilt import SPOILT
+from shared.saved.spoilt import CELL_ERROR
 
 _SUBJECTS = {subject.record: subject for subject in SUBJECTS.values()}
-_CODES: Mapping[str, Code] = {str(one): one for kind in (RecordCode, LmsCode, MessageCode) for one in kind}
+_CODES: Mapping[str, Code] = {str(code): code for kind in (RecordCode, LmsCode, MessageCode) for code in kind}
 _EVENTS = frozenset(events.NAMES.values())
-_OWN: Mapping[str, Callable[[bytes], object]] = {".outcomes": outcomes.decode, bundle.ENDING: bundle.decode}
+_INTERNAL_DECODERS: Mapping[str, Callable[[bytes], object]] = {".outcomes": outcomes.decode_outcomes, bundle.BUNDLE_SUFFIX: bundle.decode_bundle}
 """Decoders of internal messages other than events, by the suffix of their type."""
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class RecordFinding:
     """One validation error. ``text`` names columns, never values; ``column`` is empty for the whole record."""
 
     code: str
@@ -39,101 +39,101 @@ class Finding:
     text: str
 
     @property
-    def told(self) -> dict[str, str]:
+    def as_json(self) -> dict[str, str]:
         """The finding as JSON, with its advice."""
-        return {"code": self.code, "column": self.column, "text": self.text, "advice": advice(self.code)}
+        return {"code": self.code, "column": self.column, "text": self.text, "advice": get_advice(self.code)}
 
 
-def meaning(code: str) -> str:
+def get_meaning(code: str) -> str:
     """Return a code's meaning; empty if the code is unknown."""
     return _CODES[code].meaning if code in _CODES else ""
 
 
-def advice(code: str) -> str:
+def get_advice(code: str) -> str:
     """Return a code's advice for operators; empty if the code is unknown."""
     return _CODES[code].advice if code in _CODES else ""
 
 
-class Schemas:
+class RecordValidator:
     """Validates records, using each trust's profile."""
 
     def __init__(self, config: BridgeConfig | None = None) -> None:
         self._profiles = {trust.vpd: trust.profile for trust in config.trusts} if config else {}
 
-    def own_key(self, message: Message) -> tuple[str, ...]:
+    def get_key_columns(self, message: Message) -> tuple[str, ...]:
         """Return the columns that make the key of an ESR record; empty for anything else."""
-        profile = self._profile(message.vpd)
+        profile = self._get_profile(message.vpd)
         code = _record_code(profile, message.type) if profile else ""
         return profile.records[code].key if profile and code else ()
 
-    def check(self, message: Message) -> tuple[Finding, ...]:
+    def check(self, message: Message) -> tuple[RecordFinding, ...]:
         """Return the validation errors of a dead letter's body; empty if it can be replayed."""
         if message.type in _EVENTS:
-            return _decoded(lambda: events.decode(message.type, message.body))
-        own = next((read for ending, read in _OWN.items() if message.type.endswith(ending)), None)
-        if own is not None:
-            return _decoded(lambda: own(message.body))
+            return _check_decodable(lambda: events.decode(message.type, message.body))
+        decoder = next((read for ending, read in _INTERNAL_DECODERS.items() if message.type.endswith(ending)), None)
+        if decoder is not None:
+            return _check_decodable(lambda: decoder(message.body))
         try:
             fields = msgspec.json.decode(message.body, type=dict[str, str])
         except msgspec.DecodeError:
-            return (Finding(MessageCode.R901, "", "the body is not a flat object of texts"),)
+            return (RecordFinding(MessageCode.R901, "", "the body is not a flat object of texts"),)
         if any("\0" in value for value in fields.values()):
-            return (Finding(RecordCode.R106, "", "a column holds a NUL character, which cannot be stored"),)
+            return (RecordFinding(RecordCode.R106, "", "a column holds a NUL character, which cannot be stored"),)
         entity = message.type.partition(".")[0]
         if entity in _SUBJECTS and message.stream not in ("feed", "cmc"):
-            return tuple(_row(_SUBJECTS[entity], fields))
-        return self._record(message, fields)
+            return tuple(_check_lms_row(_SUBJECTS[entity], fields))
+        return self._check_esr_record(message, fields)
 
-    def _record(self, message: Message, fields: Mapping[str, str]) -> tuple[Finding, ...]:
-        profile = self._profile(message.vpd)
+    def _check_esr_record(self, message: Message, fields: Mapping[str, str]) -> tuple[RecordFinding, ...]:
+        profile = self._get_profile(message.vpd)
         if profile is None:
             return ()
         code = _record_code(profile, message.type)
         if not code:
-            return (Finding(MessageCode.R903, "", "no record of the trust's profile has this type"),)
+            return (RecordFinding(MessageCode.R903, "", "no record of the trust's profile has this type"),)
         return tuple(
-            Finding(str(fault.code), fault.column or "", fault.text)
+            RecordFinding(str(fault.code), fault.column or "", fault.text)
             for fault in profile.rows[code].check(fields)
             if not fault.warning
         )
 
-    def _profile(self, vpd: str) -> Profile | None:
-        return _loaded(self._profiles[vpd]) if vpd in self._profiles else None
+    def _get_profile(self, vpd: str) -> Profile | None:
+        return _load_cached_profile(self._profiles[vpd]) if vpd in self._profiles else None
 
 
-def worse(before: tuple[Finding, ...], after: tuple[Finding, ...]) -> tuple[Finding, ...]:
+def list_new_findings(before: tuple[RecordFinding, ...], after: tuple[RecordFinding, ...]) -> tuple[RecordFinding, ...]:
     """Return the validation errors that an edit would add."""
-    known = {(one.code, one.column) for one in before}
-    return tuple(one for one in after if (one.code, one.column) not in known)
+    known = {(finding.code, finding.column) for finding in before}
+    return tuple(finding for finding in after if (finding.code, finding.column) not in known)
 
 
-def forget_profiles() -> None:
+def clear_profile_cache() -> None:
     """Clear the cached profiles, for a process that runs several commands in turn."""
-    _loaded.cache_clear()
+    _load_cached_profile.cache_clear()
 
 
 def _record_code(profile: Profile, type_: str) -> str:
     return next((code for code, routing in profile.routing.items() if routing == type_), "")
 
 
-def _row(subject: Subject, fields: Mapping[str, str]) -> list[Finding]:
-    found = [
-        Finding(RecordCode.R108, "", f"there is a column that no {subject.record} has")
+def _check_lms_row(subject: Subject, fields: Mapping[str, str]) -> list[RecordFinding]:
+    findings = [
+        RecordFinding(RecordCode.R108, "", f"there is a column that no {subject.record} has")
         for name in fields
         if name not in subject.fields
     ][:1]
-    found += [Finding(LmsCode.L101, name, f"{name} is mandatory") for name in subject.mandatory if not fields.get(name)]
+    findings += [RecordFinding(LmsCode.L101, name, f"{name} is mandatory") for name in subject.mandatory if not fields.get(name)]
     for name, value in fields.items():
-        if name in subject.times and not _is_time(value):
-            found.append(Finding(LmsCode.L103, name, f"{name} is not a valid date or time"))
-        if len(value) > LONGEST_TEXT:
-            found.append(Finding(LmsCode.L104, name, f"{name} is too long"))
-        if SPOILT.fullmatch(value):
-            found.append(Finding(LmsCode.L109, name, f"{name}: {LmsCode.L109.meaning}"))
-    return found
+        if name in subject.times and not _is_timestamp(value):
+            findings.append(RecordFinding(LmsCode.L103, name, f"{name} is not a valid date or time"))
+        if len(value) > MAX_FIELD_LENGTH:
+            findings.append(RecordFinding(LmsCode.L104, name, f"{name} is too long"))
+        if CELL_ERROR.fullmatch(value):
+            findings.append(RecordFinding(LmsCode.L109, name, f"{name}: {LmsCode.L109.meaning}"))
+    return findings
 
 
-def _is_time(value: str) -> bool:
+def _is_timestamp(value: str) -> bool:
     try:
         datetime.fromisoformat(value)
     except ValueError:
@@ -141,14 +141,14 @@ def _is_time(value: str) -> bool:
     return True
 
 
-def _decoded(decode: Callable[[], object]) -> tuple[Finding, ...]:
+def _check_decodable(decode: Callable[[], object]) -> tuple[RecordFinding, ...]:
     try:
         decode()
     except (msgspec.DecodeError, KeyError, ValueError):
-        return (Finding(MessageCode.R901, "", "the body is not one of this type"),)
+        return (RecordFinding(MessageCode.R901, "", "the body is not one of this type"),)
     return ()
 
 
 @lru_cache(maxsize=64)
-def _loaded(profile: str) -> Profile:
+def _load_cached_profile(profile: str) -> Profile:
     return load_profile(profile)

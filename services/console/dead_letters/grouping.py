@@ -6,30 +6,30 @@ from typing import Any, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.dead_letters.checking import advice, meaning
-from shared.choices import LetterState
+from services.console.dead_letters.checking import get_advice, get_meaning
+from shared.choices import DeadLetterState
 
-COUNTED: Final = 20_000
+MAX_COUNTED: Final = 20_000
 """The count of one cause stops here."""
 
 
-async def groups(connection: AsyncConnection, vpd: str, state: LetterState = "open") -> list[dict[str, Any]]:
+async def list_groups_by_cause(connection: AsyncConnection, vpd: str, state: DeadLetterState = "open") -> list[dict[str, Any]]:
     """Return the causes of a trust's dead letters in one state, largest first.
 
     ``more`` means that the count was capped, because a full count would take too long. ``first_at`` is the first
     failure of the group's first line, and ``last_at`` the last failure of its last line.
     """
-    rows = await connection.execute(_GROUPS, {"vpd": vpd, "state": state, "most": COUNTED + 1})
+    rows = await connection.execute(_GROUPS, {"vpd": vpd, "state": state, "most": MAX_COUNTED + 1})
     return [
         {
             "cause": row.cause,
             "code": row.code,
             "queue": row.queue,
             "type": row.type,
-            "meaning": meaning(row.code),
-            "advice": advice(row.code),
-            "letters": min(row.letters, COUNTED),
-            "more": row.letters > COUNTED,
+            "meaning": get_meaning(row.code),
+            "advice": get_advice(row.code),
+            "letters": min(row.letters, MAX_COUNTED),
+            "more": row.letters > MAX_COUNTED,
             "first_at": row.first_at.isoformat(),
             "last_at": row.last_at.isoformat(),
         }
@@ -37,13 +37,13 @@ async def groups(connection: AsyncConnection, vpd: str, state: LetterState = "op
     ]
 
 
-async def by_code(connection: AsyncConnection, vpd: str) -> tuple[dict[str, int], frozenset[str]]:
+async def count_open_by_code(connection: AsyncConnection, vpd: str) -> tuple[dict[str, int], frozenset[str]]:
     """Return a trust's open dead letter counts by code, and the codes whose count was capped."""
-    counted: Counter[str] = Counter()
-    causes = await groups(connection, vpd)
-    for one in causes:
-        counted[one["code"]] += one["letters"]
-    return dict(counted), frozenset(one["code"] for one in causes if one["more"])
+    counts: Counter[str] = Counter()
+    causes = await list_groups_by_cause(connection, vpd)
+    for group in causes:
+        counts[group["code"]] += group["letters"]
+    return dict(counts), frozenset(group["code"] for group in causes if group["more"])
 
 
 _GROUPS: Final = text(

@@ -8,82 +8,82 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.dead_letters.checking import Schemas
-from services.console.identity import Identity, identify
-from services.console.store import cause_of, find_by, staff_key
+from services.console.dead_letters.checking import RecordValidator
+from services.console.identity import SearchHashes, compute_search_hashes
+from services.console.store import make_cause, add_staff_hashes, get_or_create_staff_key
 from shared.messaging.message import Message, derived_id
 
 _PACK: Final = msgspec.msgpack.Encoder()
-_UNCHECKED: Final = Schemas()
+_UNCHECKED: Final = RecordValidator()
 
-Key = tuple[str, str]
+LetterKey = tuple[str, str]
 """(trust, letter)."""
 
-Named = tuple[str, Message]
+IdentifiedLetter = tuple[str, Message]
 """A dead letter's id and message."""
 
 
-async def keep(
-    connection: AsyncConnection, letters: Sequence[Message], moment: datetime, schemas: Schemas = _UNCHECKED
-) -> list[Key]:
+async def store_letters(
+    connection: AsyncConnection, letters: Sequence[Message], now: datetime, schemas: RecordValidator = _UNCHECKED
+) -> list[LetterKey]:
     """Store dead letters, and reopen those that failed again after a replay; return the reopened ones.
 
     A dead letter that occurs twice in the batch is processed twice, in turn.
     """
-    keys = {vpd: await staff_key(connection, vpd) for vpd in sorted({letter.vpd for letter in letters})}
-    again: list[Key] = []
-    for different in _rounds([(one.message_id, one) for one in letters]):
-        again += await _keep(connection, different, moment, schemas, keys)
-    return again
+    keys = {vpd: await get_or_create_staff_key(connection, vpd) for vpd in sorted({letter.vpd for letter in letters})}
+    reopened: list[LetterKey] = []
+    for distinct in _split_duplicates([(message.message_id, message) for message in letters]):
+        reopened += await _store_distinct(connection, distinct, now, schemas, keys)
+    return reopened
 
 
-def _rounds(letters: Sequence[Named]) -> Iterator[list[Named]]:
+def _split_duplicates(letters: Sequence[IdentifiedLetter]) -> Iterator[list[IdentifiedLetter]]:
     """Yield the dead letters in id order, as everywhere, in batches without duplicates."""
-    waiting = sorted(letters, key=lambda one: (one[1].vpd, one[0]))
+    waiting = sorted(letters, key=lambda item: (item[1].vpd, item[0]))
     while waiting:
         first = {(letter.vpd, name): letter for name, letter in reversed(waiting)}
         yield [(name, letter) for name, letter in waiting if first[letter.vpd, name] is letter]
         waiting = [(name, letter) for name, letter in waiting if first[letter.vpd, name] is not letter]
 
 
-async def _keep(
+async def _store_distinct(
     connection: AsyncConnection,
-    named: Sequence[Named],
-    moment: datetime,
-    schemas: Schemas,
+    batch: Sequence[IdentifiedLetter],
+    now: datetime,
+    schemas: RecordValidator,
     keys: Mapping[str, bytes],
-) -> list[Key]:
-    found = [identify(keys[letter.vpd], letter, schemas.own_key(letter)) for _, letter in named]
-    rows = [_row(name, letter, identity) for (name, letter), identity in zip(named, found, strict=True)]
+) -> list[LetterKey]:
+    hashes = [compute_search_hashes(keys[letter.vpd], letter, schemas.get_key_columns(letter)) for _, letter in batch]
+    rows = [_to_row(name, letter, identity) for (name, letter), identity in zip(batch, hashes, strict=True)]
     columns: dict[str, Any] = {name: [row[name] for row in rows] for name in rows[0]}
-    kept = (await connection.execute(_KEEP, columns | {"at": moment})).all()
-    pairs = zip(named, found, strict=True)
-    await find_by(connection, [(one.vpd, hash_, name) for (name, one), identity in pairs for hash_ in identity.staff])
-    again = [(row.vpd, row.id) for row in kept if row.again]
-    if again:
-        codes = {(one.vpd, name): one.code for name, one in named}
-        said = {
-            "vpd": [vpd for vpd, _ in again],
-            "letter": [letter for _, letter in again],
-            "code": [codes[key] for key in again],
+    stored = (await connection.execute(_UPSERT, columns | {"at": now})).all()
+    pairs = zip(batch, hashes, strict=True)
+    await add_staff_hashes(connection, [(message.vpd, hash_, name) for (name, message), identity in pairs for hash_ in identity.staff])
+    reopened = [(row.vpd, row.id) for row in stored if row.again]
+    if reopened:
+        codes = {(message.vpd, name): message.code for name, message in batch}
+        params = {
+            "vpd": [vpd for vpd, _ in reopened],
+            "letter": [letter for _, letter in reopened],
+            "code": [codes[key] for key in reopened],
         }
-        await connection.execute(_FAILED, said | {"at": moment})
-    if others := await _of_others(connection, named, {(row.vpd, row.id) for row in kept}):
-        again += await _keep(connection, others, moment, schemas, keys)
-    return again
+        await connection.execute(_FAILED, params | {"at": now})
+    if others := await _rekey_conflicts(connection, batch, {(row.vpd, row.id) for row in stored}):
+        reopened += await _store_distinct(connection, others, now, schemas, keys)
+    return reopened
 
 
-async def _of_others(connection: AsyncConnection, named: Sequence[Named], kept: Collection[Key]) -> list[Named]:
+async def _rekey_conflicts(connection: AsyncConnection, batch: Sequence[IdentifiedLetter], stored: Collection[LetterKey]) -> list[IdentifiedLetter]:
     """Return, under new ids, the events whose id was taken by another queue's dead letter of the same event."""
-    events = [(name, one) for name, one in named if not one.line and (one.vpd, name) not in kept]
+    events = [(name, message) for name, message in batch if not message.line and (message.vpd, name) not in stored]
     if not events:
         return []
-    said = {"vpd": [one.vpd for _, one in events], "id": [name for name, _ in events]}
-    queues = {(row.vpd, row.id): row.queue for row in await connection.execute(_QUEUES, said)}
-    return [(derived_id(name, one.queue), one) for name, one in events if queues[one.vpd, name] != one.queue]
+    params = {"vpd": [message.vpd for _, message in events], "id": [name for name, _ in events]}
+    queues = {(row.vpd, row.id): row.queue for row in await connection.execute(_QUEUES, params)}
+    return [(derived_id(name, message.queue), message) for name, message in events if queues[message.vpd, name] != message.queue]
 
 
-def _row(name: str, letter: Message, found: Identity) -> dict[str, Any]:
+def _to_row(name: str, letter: Message, hashes: SearchHashes) -> dict[str, Any]:
     return {
         "vpd": letter.vpd,
         "id": name,
@@ -97,9 +97,9 @@ def _row(name: str, letter: Message, found: Identity) -> dict[str, Any]:
         "line": letter.line,
         "replay": letter.replay,
         "message": _PACK.encode(letter),
-        "cause": cause_of(letter.code, letter.queue, letter.type),
-        "staff": " ".join(found.staff),
-        "subject": found.subject,
+        "cause": make_cause(letter.code, letter.queue, letter.type),
+        "staff": " ".join(hashes.staff),
+        "subject": hashes.subject,
     }
 
 
@@ -109,7 +109,7 @@ _QUEUES: Final = text(
     "WHERE (d.vpd, d.id) = (t.vpd, t.id) LIMIT 1) d"
 )
 
-_KEEP: Final = text(
+_UPSERT: Final = text(
     "INSERT INTO console.dead_letters AS held (vpd, id, state, queue, type, code, reason, stream, file, file_no, line, "
     "replay, failures, first_at, last_at, message, cause, staff, subject) "
     "SELECT t.vpd, t.id, 'open', t.queue, t.type, t.code, t.reason, t.stream, t.file, t.file_no, t.line, t.replay, 1, "

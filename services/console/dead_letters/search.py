@@ -11,12 +11,12 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
 from services.console.domain import STATES, DeadLetterError
-from services.console.identity import staff_hash
+from services.console.identity import hash_staff_number
 from services.console.schema import LETTERS, STAFF
-from shared.choices import LetterState
+from shared.choices import DeadLetterState
 
-PAGE: Final = 100
-LONGEST_PAGE: Final = 1_000
+DEFAULT_PAGE_SIZE: Final = 100
+MAX_PAGE_SIZE: Final = 1_000
 
 
 class Search(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
@@ -26,7 +26,7 @@ class Search(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
     ``staff_hash``, so the number is never stored. ``since`` and ``until`` apply to the first failure.
     """
 
-    state: LetterState | None = "open"
+    state: DeadLetterState | None = "open"
     code: str = ""
     queue: str = ""
     type: str = ""
@@ -43,14 +43,14 @@ class Search(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
     until: datetime | None = None
 
     @property
-    def narrow(self) -> bool:
+    def is_selective(self) -> bool:
         """Whether it has a selective filter with its own index."""
         return bool(self.file or self.staff or self.staff_hash or self.assignee or self.ticket)
 
     @property
     def by_age(self) -> bool:
         """Whether results are sorted by age instead of file and line: with a time filter and no selective one."""
-        return bool(self.since or self.until) and not self.narrow
+        return bool(self.since or self.until) and not self.is_selective
 
 
 class Selection(msgspec.Struct, frozen=True, kw_only=True):
@@ -60,92 +60,92 @@ class Selection(msgspec.Struct, frozen=True, kw_only=True):
     search: Search | None = None
 
 
-async def hashed(connection: AsyncConnection, vpd: str, search: Search) -> Search:
+async def hash_search(connection: AsyncConnection, vpd: str, search: Search) -> Search:
     """Return the search with the staff number replaced by its hash."""
     if not search.staff:
         return search
-    key = await store.known_staff_key(connection, vpd)
-    return msgspec.structs.replace(search, staff="", staff_hash=staff_hash(key, vpd, search.staff))
+    key = await store.get_staff_key(connection, vpd)
+    return msgspec.structs.replace(search, staff="", staff_hash=hash_staff_number(key, vpd, search.staff))
 
 
-async def page(
-    connection: AsyncConnection, vpd: str, search: Search, now: datetime, *, after: str = "", limit: int = PAGE
+async def list_page(
+    connection: AsyncConnection, vpd: str, search: Search, now: datetime, *, after: str = "", limit: int = DEFAULT_PAGE_SIZE
 ) -> Sequence[store.AnyRow]:
     """Return the next page after the id ``after``. Raises DeadLetterError if that id does not exist."""
-    last = await store.find(connection, vpd, after) if after else None
+    last = await store.find_letter(connection, vpd, after) if after else None
     if after and last is None:
         raise DeadLetterError(f"trust {vpd} has no dead letter {after}")
-    wanted = await hashed(connection, vpd, search)
-    return await first(connection, vpd, wanted, now, last, min(limit, LONGEST_PAGE))
+    hashed_search = await hash_search(connection, vpd, search)
+    return await list_matching(connection, vpd, hashed_search, now, last, min(limit, MAX_PAGE_SIZE))
 
 
-async def first(
+async def list_matching(
     connection: AsyncConnection,
     vpd: str,
     search: Search,
     now: datetime,
     last: store.AnyRow | None,
     limit: int,
-    *more: ColumnElement[bool],
+    *conditions: ColumnElement[bool],
 ) -> Sequence[store.AnyRow]:
     """Return the first matches after ``last`` that also meet ``conditions``. ``search`` must be hashed.
 
     Few rows are read however many exist. Each partition (a state, or a state and cause) is ordered in an index, so up
     to ``limit`` rows are taken from each and then merged.
     """
-    place = order(search)
-    further = list(more)
+    sort_columns = get_sort_columns(search)
+    extra = list(conditions)
     if last is not None:
-        further.append(tuple_(*place) > tuple_(*(getattr(last, column.name) for column in place)))
+        extra.append(tuple_(*sort_columns) > tuple_(*(getattr(last, column.name) for column in sort_columns)))
     if search.file or search.staff_hash:
-        found = query(vpd, search, now).where(*further)
+        statement = build_query(vpd, search, now).where(*extra)
     else:
-        lots = await _lots(connection, vpd, search)
-        if not lots:
+        partitions = await _list_partitions(connection, vpd, search)
+        if not partitions:
             return []
-        found = query(vpd, _rest(search, lots), now).where(*further)
-        if search.narrow:  # its own index is ordered per state and includes the cause
-            causes = sorted({cause for _, cause in lots})
-            found = found.where(LETTERS.c.cause.in_(causes)) if all(causes) else found
-            lots = [(state, "") for state in sorted({state for state, _ in lots})]
-        found = _of_lots(vpd, found, lots, place, limit)
-    rows: Sequence[store.AnyRow] = (await connection.execute(found.order_by(*place).limit(limit))).all()
+        statement = build_query(vpd, _remaining_filters(search, partitions), now).where(*extra)
+        if search.is_selective:  # its own index is ordered per state and includes the cause
+            causes = sorted({cause for _, cause in partitions})
+            statement = statement.where(LETTERS.c.cause.in_(causes)) if all(causes) else statement
+            partitions = [(state, "") for state in sorted({state for state, _ in partitions})]
+        statement = _merge_partitions(vpd, statement, partitions, sort_columns, limit)
+    rows: Sequence[store.AnyRow] = (await connection.execute(statement.order_by(*sort_columns).limit(limit))).all()
     return rows
 
 
-async def _lots(connection: AsyncConnection, vpd: str, search: Search) -> list[tuple[str, str]]:
+async def _list_partitions(connection: AsyncConnection, vpd: str, search: Search) -> list[tuple[str, str]]:
     """Return the partitions that can contain matches: states, each with a cause if the search filters by kind."""
     states = [search.state] if search.state else list(STATES)
     kinds = {"code": search.code, "queue": search.queue, "type": search.type, "cause": search.cause}
     if not any(kinds.values()):
         return [(state, "") for state in states]
-    found = await connection.execute(_LOTS, {"vpd": vpd, "states": states} | kinds)
-    return [(row.state, row.cause) for row in found]
+    rows = await connection.execute(_LOTS, {"vpd": vpd, "states": states} | kinds)
+    return [(row.state, row.cause) for row in rows]
 
 
-def _rest(search: Search, lots: Sequence[tuple[str, str]]) -> Search:
+def _remaining_filters(search: Search, partitions: Sequence[tuple[str, str]]) -> Search:
     """Return the filters that still apply within the partitions. A cause implies code, queue and type."""
-    if not all(cause for _, cause in lots):
+    if not all(cause for _, cause in partitions):
         return msgspec.structs.replace(search, state=None)
     return msgspec.structs.replace(search, state=None, code="", queue="", type="", cause="")
 
 
-def _of_lots(
-    vpd: str, matching: Select[Any], lots: Sequence[tuple[str, str]], place: Sequence[Column[Any]], limit: int
+def _merge_partitions(
+    vpd: str, matching: Select[Any], partitions: Sequence[tuple[str, str]], sort_columns: Sequence[Column[Any]], limit: int
 ) -> Select[Any]:
     """Return the matches, reading up to ``limit`` from each partition."""
-    states, causes = (cast(literal(list(said), ARRAY(Text)), ARRAY(Text)) for said in zip(*lots, strict=True))
+    states, causes = (cast(literal(list(values), ARRAY(Text)), ARRAY(Text)) for values in zip(*partitions, strict=True))
     lot = func.unnest(states, causes).table_valued("state", "cause", name="lot").render_derived()
-    inner = matching.with_only_columns(*place).where(LETTERS.c.state == lot.c.state)
-    if any(cause for _, cause in lots):
+    inner = matching.with_only_columns(*sort_columns).where(LETTERS.c.state == lot.c.state)
+    if any(cause for _, cause in partitions):
         inner = inner.where(LETTERS.c.cause == lot.c.cause)
-    each = inner.order_by(*place).limit(limit).correlate(lot).lateral("each")
-    names = [each.c[column.name] for column in place]
+    each = inner.order_by(*sort_columns).limit(limit).correlate(lot).lateral("each")
+    names = [each.c[column.name] for column in sort_columns]
     ids = select(each.c.id).select_from(lot).join(each, literal(True)).order_by(*names).limit(limit).subquery("ids")
     return select(LETTERS).join(ids, LETTERS.c.id == ids.c.id).where(LETTERS.c.vpd == vpd)
 
 
-def order(search: Search) -> tuple[Column[Any], ...]:
+def get_sort_columns(search: Search) -> tuple[Column[Any], ...]:
     """Return the columns that pages are ordered by."""
     if search.by_age:
         return (LETTERS.c.first_at, LETTERS.c.id)
@@ -154,29 +154,29 @@ def order(search: Search) -> tuple[Column[Any], ...]:
     return (LETTERS.c.file_no, LETTERS.c.line, LETTERS.c.id)
 
 
-def query(vpd: str, search: Search, now: datetime) -> Select[Any]:
+def build_query(vpd: str, search: Search, now: datetime) -> Select[Any]:
     """Return the unordered query for a hashed search. ``now`` decides which dead letters are on hold."""
     columns = LETTERS.c
-    found = select(LETTERS).where(columns.vpd == vpd)
+    statement = select(LETTERS).where(columns.vpd == vpd)
     for name in ("state", "code", "queue", "type", "cause", "file", "line", "assignee", "ticket"):
-        if wanted := getattr(search, name):
-            found = found.where(columns[name] == wanted)
+        if value := getattr(search, name):
+            statement = statement.where(columns[name] == value)
     for name in ("assignee", "ticket"):
         if getattr(search, name):
-            found = found.where(columns[name] != "")  # lets the planner use the partial index
+            statement = statement.where(columns[name] != "")  # lets the planner use the partial index
     if search.staff_hash:
         about = select(STAFF.c.letter).where(STAFF.c.vpd == vpd, STAFF.c.hash == search.staff_hash)
-        found = found.where(columns.id.in_(about))
+        statement = statement.where(columns.id.in_(about))
     if search.unassigned:
-        found = found.where(columns.assignee == "")
+        statement = statement.where(columns.assignee == "")
     if search.held is not None:
         held = columns.hold_until.is_not(None) & (columns.hold_until > now)
-        found = found.where(held if search.held else ~held)
+        statement = statement.where(held if search.held else ~held)
     if search.since:
-        found = found.where(columns.first_at >= search.since)
+        statement = statement.where(columns.first_at >= search.since)
     if search.until:
-        found = found.where(columns.first_at < search.until)
-    return found
+        statement = statement.where(columns.first_at < search.until)
+    return statement
 
 
 _LOTS: Final = text(

@@ -6,13 +6,13 @@ from typing import Any, Final
 import msgspec
 
 from services.console import store
-from services.console.dead_letters.checking import Schemas, advice, meaning
+from services.console.dead_letters.checking import RecordValidator, get_advice, get_meaning
 from shared.messaging.message import Message
 
 MASK: Final = "***"
 
 
-def summary(row: store.AnyRow) -> dict[str, Any]:
+def to_summary(row: store.AnyRow) -> dict[str, Any]:
     """Return a dead letter for a list, without personal data."""
     return {
         "vpd": row.vpd,
@@ -20,8 +20,8 @@ def summary(row: store.AnyRow) -> dict[str, Any]:
         "state": row.state,
         "code": row.code,
         "reason": row.reason,
-        "meaning": meaning(row.code),
-        "advice": advice(row.code),
+        "meaning": get_meaning(row.code),
+        "advice": get_advice(row.code),
         "type": row.type,
         "queue": row.queue,
         "cause": row.cause,
@@ -42,40 +42,40 @@ def summary(row: store.AnyRow) -> dict[str, Any]:
     }
 
 
-def detail(row: store.AnyRow, *, reveal: bool, schemas: Schemas | None = None) -> dict[str, Any]:
+def to_detail(row: store.AnyRow, *, reveal: bool, schemas: RecordValidator | None = None) -> dict[str, Any]:
     """Return a dead letter with its record's column names, and the values only with ``reveal``.
 
-    ``faults`` has the validation errors of the record as it would be replayed now.
+    ``findings`` has the validation errors of the record as it would be replayed now.
     """
-    message = store.message_of(row)
-    fields = fields_of(message)
-    faults = (schemas or Schemas()).check(message)
+    message = store.decode_current(row)
+    fields = decode_fields(message)
+    findings = (schemas or RecordValidator()).check(message)
     shown = {
         "columns": fields if reveal else dict.fromkeys(fields, MASK),
-        "faults": [one.told for one in faults],
+        "faults": [finding.as_json for finding in findings],
     }
-    return summary(row) | shown
+    return to_summary(row) | shown
 
 
-def history(row: store.AnyRow, edits: Sequence[store.AnyRow], *, reveal: bool) -> list[dict[str, Any]]:
+def to_edit_history(row: store.AnyRow, edits: Sequence[store.AnyRow], *, reveal: bool) -> list[dict[str, Any]]:
     """Return each edit with its changes from the previous version."""
-    before, told = store.original_of(row), []
+    before, entries = store.decode_original(row), []
     for edit in edits:
         after = msgspec.structs.replace(before, body=edit.body)
-        told.append(
+        entries.append(
             {
                 "number": edit.number,
                 "at": edit.at.isoformat(),
                 "who": edit.who,
                 "why": edit.why,
-                "changes": _difference(fields_of(before), fields_of(after), reveal=reveal),
+                "changes": _diff_fields(decode_fields(before), decode_fields(after), reveal=reveal),
             }
         )
         before = after
-    return told
+    return entries
 
 
-def fields_of(message: Message) -> dict[str, str]:
+def decode_fields(message: Message) -> dict[str, str]:
     """Return a record's columns; empty if the message is not a record."""
     try:
         return msgspec.json.decode(message.body, type=dict[str, str])
@@ -83,13 +83,13 @@ def fields_of(message: Message) -> dict[str, str]:
         return {}
 
 
-def _difference(before: dict[str, str], after: dict[str, str], *, reveal: bool) -> list[dict[str, str | None]]:
+def _diff_fields(before: dict[str, str], after: dict[str, str], *, reveal: bool) -> list[dict[str, str | None]]:
     return [
-        {"column": name, "before": _shown(before.get(name), reveal), "after": _shown(after.get(name), reveal)}
+        {"column": name, "before": _mask(before.get(name), reveal), "after": _mask(after.get(name), reveal)}
         for name in sorted(before.keys() | after.keys())
         if before.get(name) != after.get(name)
     ]
 
 
-def _shown(value: str | None, reveal: bool) -> str | None:
+def _mask(value: str | None, reveal: bool) -> str | None:
     return value if reveal or value is None else MASK

@@ -13,11 +13,11 @@ from sqlalchemy import ColumnElement, delete, insert, select, update
 from sqlalchemy.dialects import postgresql
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.schema import ACKNOWLEDGEMENTS, DEEDS
-from shared.attention.matters import Cause, Matter, What, merge_matters
+from services.console.schema import ACKNOWLEDGEMENTS, AUDIT_EVENTS
+from shared.attention.matters import IssueCause, Issue, IssueKind, merge_issues
 from shared.config import TrustConfig
 from shared.errors import DecisionError
-from shared.metrics.snapshot import ACKNOWLEDGED, Reading
+from shared.metrics.snapshot import ACKNOWLEDGED, GaugeReading
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,7 +25,7 @@ class Acknowledgement:
     """An operator's acknowledgement of one kind of issue, with one code, in one trust."""
 
     vpd: str
-    what: What
+    what: IssueKind
     code: str
     number: int
     latest: datetime | None
@@ -33,86 +33,86 @@ class Acknowledgement:
     why: str
     at: datetime
 
-    def covers(self, matter: Matter) -> bool:
+    def covers(self, issue: Issue) -> bool:
         """Whether the issue has gained nothing since."""
-        is_newer = matter.latest is not None and self.latest is not None and matter.latest > self.latest
-        return matter.number <= self.number and not is_newer
+        is_newer = issue.latest is not None and self.latest is not None and issue.latest > self.latest
+        return issue.number <= self.number and not is_newer
 
     def as_json(self) -> dict[str, Any]:
         """Return it as APIs and reports show it."""
-        issue = Matter(self.vpd, self.what, self.number, self.code).told
-        return issue | {"who": self.who, "why": self.why, "at": self.at.isoformat()}
+        description = Issue(self.vpd, self.what, self.number, self.code).as_json
+        return description | {"who": self.who, "why": self.why, "at": self.at.isoformat()}
 
 
-async def load_all(connection: AsyncConnection) -> dict[Cause, Acknowledgement]:
+async def load_all(connection: AsyncConnection) -> dict[IssueCause, Acknowledgement]:
     """Return the acknowledgements that the connection's role may see."""
-    rows = await connection.execute(select(ACKNOWLEDGEMENTS).where(ACKNOWLEDGEMENTS.c.what.in_(list(What))))
-    stored = [Acknowledgement(**{**row, "what": What(row["what"])}) for row in rows.mappings()]
+    rows = await connection.execute(select(ACKNOWLEDGEMENTS).where(ACKNOWLEDGEMENTS.c.what.in_(list(IssueKind))))
+    stored = [Acknowledgement(**{**row, "what": IssueKind(row["what"])}) for row in rows.mappings()]
     return {(item.vpd, item.what, item.code): item for item in stored}
 
 
 def split_acknowledged(
-    matters: Iterable[Matter], stored: Mapping[Cause, Acknowledgement]
-) -> tuple[list[Matter], list[Acknowledgement]]:
+    issues: Iterable[Issue], stored: Mapping[IssueCause, Acknowledgement]
+) -> tuple[list[Issue], list[Acknowledgement]]:
     """Return the issues that need attention, and the acknowledgements that cover the others."""
     open_, covering = [], []
-    for matter in merge_matters(matters):
-        acknowledgement = stored.get(matter.cause)
-        if acknowledgement and acknowledgement.covers(matter):
+    for issue in merge_issues(issues):
+        acknowledgement = stored.get(issue.cause)
+        if acknowledgement and acknowledgement.covers(issue):
             covering.append(acknowledgement)
         else:
-            open_.append(matter)
+            open_.append(issue)
     return open_, covering
 
 
-async def follow_issues(connection: AsyncConnection, matters: Iterable[Matter], *, complete: bool) -> set[Cause]:
+async def follow_issues(connection: AsyncConnection, issues: Iterable[Issue], *, complete: bool) -> set[IssueCause]:
     """Shrink and end acknowledgements by the issues of all trusts; return the causes that stay covered.
 
     ``complete``: every service has reported, so an issue that is missing or smaller really is.
     """
-    current = {matter.cause: matter for matter in merge_matters(matters)}
+    current = {issue.cause: issue for issue in merge_issues(issues)}
     covered = set()
     for cause, acknowledgement in (await load_all(connection)).items():
-        matter = current.get(cause)
+        issue = current.get(cause)
         # By its time too: an operator may be renewing it just now.
         same = _is_cause(cause) & (ACKNOWLEDGEMENTS.c.at == acknowledgement.at)
-        if complete if matter is None else not acknowledgement.covers(matter):
+        if complete if issue is None else not acknowledgement.covers(issue):
             await connection.execute(delete(ACKNOWLEDGEMENTS).where(same))
             continue
         covered.add(cause)
-        if matter and complete and matter.number < acknowledgement.number:
-            await connection.execute(update(ACKNOWLEDGEMENTS).where(same).values(number=matter.number))
+        if issue and complete and issue.number < acknowledgement.number:
+            await connection.execute(update(ACKNOWLEDGEMENTS).where(same).values(number=issue.number))
     return covered
 
 
 async def acknowledge(
     connection: AsyncConnection,
-    matters: Sequence[Matter],
-    what: What,
+    issues: Sequence[Issue],
+    what: IssueKind,
     code: str | None,
     who: str,
     why: str,
     now: datetime,
 ) -> list[Acknowledgement]:
-    """Acknowledge the issues of a kind among one trust's ``matters``; ``code`` None: whatever their code.
+    """Acknowledge the issues of a kind among one trust's ``issues``; ``code`` None: whatever their code.
 
     Raises DecisionError if there is none, or no reason is given.
     """
-    chosen = [matter for matter in matters if matter.what is what and code in (None, matter.code)]
+    chosen = [issue for issue in issues if issue.what is what and code in (None, issue.code)]
     if not chosen:
-        listed = ", ".join(dict.fromkeys(f"{matter.what} {matter.code}".strip() for matter in matters))
+        listed = ", ".join(dict.fromkeys(f"{issue.what} {issue.code}".strip() for issue in issues))
         raise DecisionError(f"no such issue needs attention in this trust; those that do: {listed or 'none'}")
-    given = [Acknowledgement(m.vpd, what, m.code, m.number, m.latest, who, why, now) for m in chosen]
-    for acknowledgement in given:
+    created = [Acknowledgement(m.vpd, what, m.code, m.number, m.latest, who, why, now) for m in chosen]
+    for acknowledgement in created:
         await _audit(connection, acknowledgement, "acknowledge", who, why)
         row = asdict(acknowledgement)
         upsert = postgresql.insert(ACKNOWLEDGEMENTS).values(row)
         await connection.execute(upsert.on_conflict_do_update(ACKNOWLEDGEMENTS.primary_key, set_=row))
-    return given
+    return created
 
 
 async def withdraw(
-    connection: AsyncConnection, vpd: str, what: What, code: str | None, who: str, why: str
+    connection: AsyncConnection, vpd: str, what: IssueKind, code: str | None, who: str, why: str
 ) -> list[Acknowledgement]:
     """End acknowledgements, so that their issues need attention again. Raises DecisionError if there is none."""
     stored = (await load_all(connection)).values()
@@ -125,13 +125,13 @@ async def withdraw(
     return chosen
 
 
-async def read_metrics(connection: AsyncConnection, _: Sequence[TrustConfig], __: datetime) -> Reading:
+async def read_metrics(connection: AsyncConnection, _: Sequence[TrustConfig], __: datetime) -> GaugeReading:
     """Return the gauge by which alert rules leave acknowledged issues out."""
     stored = (await load_all(connection)).values()
     return {ACKNOWLEDGED: {(item.vpd, item.what.value, item.code): item.number for item in stored}}
 
 
-def _is_cause(cause: Cause) -> ColumnElement[bool]:
+def _is_cause(cause: IssueCause) -> ColumnElement[bool]:
     vpd, what, code = cause
     return (ACKNOWLEDGEMENTS.c.vpd == vpd) & (ACKNOWLEDGEMENTS.c.what == what) & (ACKNOWLEDGEMENTS.c.code == code)
 
@@ -141,4 +141,4 @@ async def _audit(connection: AsyncConnection, item: Acknowledgement, action: str
         raise DecisionError("a reason is needed")
     subject = " ".join(filter(None, (item.what, item.code, f"({item.number})")))
     entry = {"vpd": item.vpd, "at": datetime.now(UTC), "who": who, "deed": action, "subject": subject, "why": why}
-    await connection.execute(insert(DEEDS).values(entry | {"column": ""}))
+    await connection.execute(insert(AUDIT_EVENTS).values(entry | {"column": ""}))

@@ -10,7 +10,7 @@ from services.console.notices.channels.chat import load_chat_services
 from services.console.notices.channels.webhook import check_url, read_signing_key
 from services.console.notices.sending import NO_MAIL_SERVER
 from shared.config.console import ConsoleSettings
-from shared.config.notices import MailServer, Place
+from shared.config.notices import MailServer, NotificationChannel
 from shared.errors import ConfigurationError
 from shared.saved.secrets import read_secret
 
@@ -19,19 +19,19 @@ SettingError = tuple[str, str]
 
 
 def check_channels(
-    places: Sequence[Place], console: ConsoleSettings | None, *, secrets: bool
+    channels: Sequence[NotificationChannel], console: ConsoleSettings | None, *, secrets: bool
 ) -> Iterator[SettingError]:
     """Yield the errors of a ``notify`` list. ``console`` is None if that section has errors of its own."""
-    for index, place in enumerate(places):
+    for index, channel in enumerate(channels):
         key = f"notify.{index}"
-        if place.mail and console is not None and console.mail is None:
+        if channel.mail and console is not None and console.mail is None:
             yield f"{key}.mail", NO_MAIL_SERVER
-        if place.webhook:
-            yield from _run_check(f"{key}.webhook", partial(check_url, place.webhook))
-        if secrets and place.secret_file:
-            yield from _run_check(f"{key}.secret_file", partial(read_signing_key, place.secret_file))
-        if secrets and place.address_file:
-            yield from _run_check(f"{key}.address_file", partial(load_chat_services, place.address_file))
+        if channel.webhook:
+            yield from _run_check(f"{key}.webhook", partial(check_url, channel.webhook))
+        if secrets and channel.secret_file:
+            yield from _run_check(f"{key}.secret_file", partial(read_signing_key, channel.secret_file))
+        if secrets and channel.address_file:
+            yield from _run_check(f"{key}.address_file", partial(load_chat_services, channel.address_file))
 
 
 def check_mail_server(server: MailServer, *, secrets: bool) -> Iterator[SettingError]:

@@ -12,12 +12,12 @@ from sqlalchemy import Row
 from services.console.notices import health, queue
 from services.console.notices.queue import ChannelId
 from services.console.notices.recipients import HOSTING, Channel, list_channels
-from services.console.notices.sending import Results, Sender
-from services.console.notices.words import Text
+from services.console.notices.sending import Results, ChannelSender
+from services.console.notices.words import NotificationText
 from shared.backoff import compute_backoff
 from shared.config import BridgeConfig
-from shared.db.unit import Work
-from shared.transient import code_of, is_transient
+from shared.db.unit import UnitOfWorkFactory
+from shared.transient import get_error_code, is_transient
 
 FIRST_BACKOFF_SECONDS: Final = 60
 MAX_BACKOFF_SECONDS: Final = 3600
@@ -33,9 +33,9 @@ log = structlog.get_logger(__name__)
 class Dispatcher:
     """Runs a task for each channel with due messages, so that a slow channel delays no other."""
 
-    def __init__(self, work: Work, config: BridgeConfig) -> None:
+    def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig) -> None:
         self._work = work
-        self._sender = Sender(config.console)
+        self._sender = ChannelSender(config.console)
         self._channels = {(channel.vpd, channel.key): channel for channel in list_channels(config)}
         self._tasks: dict[ChannelId, asyncio.Task[None]] = {}
 
@@ -71,7 +71,7 @@ class Dispatcher:
         async with self._work.engine.begin() as connection:
             await queue.release_leases(connection, self._channels, self._work.clock.now())
 
-    async def send_test(self, channel: Channel, text: Text) -> Results:
+    async def send_test(self, channel: Channel, text: NotificationText) -> Results:
         """Send a message at once and without retries. Its results count for the channel's health."""
         results = await self._sender.send(channel, channel.recipients, f"test-{uuid4().hex}", text, set())
         try:
@@ -94,7 +94,7 @@ class Dispatcher:
                     await self._attempt(channel, message, retry_at)
         except Exception as error:  # noqa: BLE001 - the lease runs out, and the rest is claimed again
             report = log.warning if is_transient(error) else log.exception
-            report("notification delivery interrupted", vpd=channel_id[0], code=code_of(error))
+            report("notification delivery interrupted", vpd=channel_id[0], code=get_error_code(error))
 
     async def _attempt(self, channel: Channel, message: Row[Any], retry_at: dict[str, datetime]) -> None:
         """Send a message to those who lack it. Recipients in ``retry_at`` still wait for an earlier one."""
@@ -102,7 +102,7 @@ class Dispatcher:
         recipients = [key for key in channel.recipients if key not in finished and key not in retry_at]
         results: Results = {}
         if recipients:
-            text = Text(message.title, tuple(message.lines))
+            text = NotificationText(message.title, tuple(message.lines))
             results = await self._sender.send(channel, recipients, _make_message_id(message), text, finished)
         now, code = self._work.clock.now(), message.code
         for key, failure in results.items():

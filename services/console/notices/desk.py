@@ -9,28 +9,28 @@ from typing import Any, Final
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.needs import acknowledgements, past
-from services.console.needs.asking import ask_services, rank
+from services.console.needs.asking import fetch_service_issues, rank_issue
 from services.console.notices import health, rules, store
 from services.console.notices.delivery import Dispatcher
-from services.console.notices.figures import read_night_figures
+from services.console.notices.figures import read_night_stats
 from services.console.notices.recipients import HOSTING, Channel, list_channels
-from services.console.notices.words import MessageWriter, NightFigures
-from shared.attention.matters import Cause
+from services.console.notices.words import MessageWriter, NightStats
+from shared.attention.matters import IssueCause
 from shared.clock import LONDON
 from shared.config import BridgeConfig
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient
-from shared.service.component import Attention
+from shared.service.component import IssueReader
 
 JOB: Final = "notices"
 
 POLL_SECONDS: Final = 60.0
 
 
-class NoticeDesk:
+class Notifier:
     """Notifies the channels of all trusts and of the hosting team."""
 
-    def __init__(self, work: Work, config: BridgeConfig, client: ServiceClient, own: Attention) -> None:
+    def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig, client: ServiceClient, own: IssueReader) -> None:
         """``own`` returns the console's own issues."""
         self._work = work
         self._config = config
@@ -44,7 +44,7 @@ class NoticeDesk:
         """Poll if it is time to, and start the deliveries that are due; return their number. Needs ``close``."""
         started = await self._dispatcher.start_due()  # first, so that a poll which fails holds up no retry
         if time.monotonic() >= self._next_poll:
-            await self.look()
+            await self.poll()
             self._next_poll = time.monotonic() + POLL_SECONDS
             started += await self._dispatcher.start_due()
         return started
@@ -62,58 +62,58 @@ class NoticeDesk:
     async def run_one_shot(self) -> None:
         """Send all that is due at the end of ``esrbridge once``. What fails is retried by the next run."""
         await self._dispatcher.release_all()
-        await self.look(one_shot=True)
+        await self.poll(one_shot=True)
         await self._dispatcher.start_due()
         await self._dispatcher.wait()
 
-    async def look(self, *, one_shot: bool = False) -> None:
+    async def poll(self, *, one_shot: bool = False) -> None:
         """Store the current issues, and queue the notifications that are due."""
         vpds, now = [trust.vpd for trust in self._config.trusts], self._work.clock.now()
-        reported = await ask_services(self._client)
-        unread = [service for service, matters in reported.items() if matters is None]
+        reported = await fetch_service_issues(self._client)
+        unread = [service for service, service_issues in reported.items() if service_issues is None]
         async with self._work.engine.begin() as connection:
-            if not await store.is_free(connection):
+            if not await store.try_lock(connection):
                 return  # another replica is polling
             await health.prune_failures(connection, self._channels)
             reported["console"] = list(await self._own(connection, self._config.trusts, now))
-            current = [matter for matters in reported.values() for matter in matters or () if matter.number]
+            current = [item for service_issues in reported.values() for item in service_issues or () if item.number]
             covered = await acknowledgements.follow_issues(connection, current, complete=not unread)
-            for service, matters in reported.items():
-                if matters is not None:
-                    await store.learn(connection, service, [m for m in matters if m.cause not in covered], now)
-            await store.forget(connection, now, vpds)
-            issues = await store.found(connection)
-            served = [issue.matter for issue in issues if issue.matter.vpd in vpds]
-            await past.note(connection, served, now)
+            for service, service_issues in reported.items():
+                if service_issues is not None:
+                    await store.replace_issues(connection, service, [m for m in service_issues if m.cause not in covered], now)
+            await store.prune(connection, now, vpds)
+            issues = await store.list_tracked(connection)
+            served = [issue.issue for issue in issues if issue.issue.vpd in vpds]
+            await past.record_night_issues(connection, served, now)
             await self._queue_due(connection, issues, covered, unread, now, one_shot=one_shot)
 
-    async def test(self, vpd: str) -> list[dict[str, Any]]:
+    async def test_channels(self, vpd: str) -> list[dict[str, Any]]:
         """Send a test message to each channel of a trust, or of ``HOSTING``, and return the results."""
         return await asyncio.gather(*(self._test_channel(channel) for channel in self._channels if channel.vpd == vpd))
 
     async def _queue_due(
         self,
         connection: AsyncConnection,
-        issues: Sequence[rules.Found],
-        acknowledged: Collection[Cause],
+        issues: Sequence[rules.TrackedIssue],
+        acknowledged: Collection[IssueCause],
         unread: Sequence[str],
         now: datetime,
         *,
         one_shot: bool,
     ) -> None:
         today = now.astimezone(LONDON).date()
-        worst_first = sorted(issues, key=lambda issue: rank(issue.matter))
-        figures: dict[str, NightFigures] = {}
+        worst_first = sorted(issues, key=lambda issue: rank_issue(issue.issue))
+        stats: dict[str, NightStats] = {}
         for channel in self._channels:
-            relevant = [issue for issue in worst_first if channel.vpd in (HOSTING, issue.matter.vpd)]
-            alerted = await store.told(connection, channel)
+            relevant = [issue for issue in worst_first if channel.vpd in (HOSTING, issue.issue.vpd)]
+            alerted = await store.list_alerted(connection, channel)
             last_summary = await store.find_last_summary(connection, channel, today)
-            due = rules.due(channel.settings, relevant, alerted, unread, last_summary, now, one_shot=one_shot)
-            if any(notice.kind == "summary" for notice in due.notices):
+            due = rules.plan_notifications(channel.settings, relevant, alerted, unread, last_summary, now, one_shot=one_shot)
+            if any(notice.kind == "summary" for notice in due.notifications):
                 vpds = {trust.vpd for trust in self._config.trusts if channel.vpd in (HOSTING, trust.vpd)}
-                figures |= await read_night_figures(self._client, vpds - figures.keys(), unread, now)
+                stats |= await read_night_stats(self._client, vpds - stats.keys(), unread, now)
             writer = MessageWriter(self._config, channel.vpd, acknowledged)
-            await store.note(connection, channel, due, [writer.write(n, today, figures) for n in due.notices], now)
+            await store.queue_notifications(connection, channel, due, [writer.write(n, today, stats) for n in due.notifications], now)
 
     async def _test_channel(self, channel: Channel) -> dict[str, Any]:
         results = await self._dispatcher.send_test(channel, MessageWriter(self._config, channel.vpd).write_test())

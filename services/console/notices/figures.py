@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable
 from datetime import datetime, timedelta
 from typing import Final
 
-from services.console.notices.words import FileFigures, NightFigures, SentFigures
+from services.console.notices.words import FileStats, NightStats, SentStats
 from shared.clock import LONDON
 from shared.contracts import confirmations, ingest
 from shared.network.service_client import ServiceClient, ServiceError
@@ -15,22 +15,22 @@ PAGE_SIZE: Final = 200
 MAX_PARALLEL_TRUSTS: Final = 8
 
 
-async def read_night_figures(
+async def read_night_stats(
     client: ServiceClient, vpds: Iterable[str], unavailable: Collection[str], now: datetime
-) -> dict[str, NightFigures]:
+) -> dict[str, NightStats]:
     """Return the figures by trust. Those of a service that does not respond are left out."""
     limit = asyncio.Semaphore(MAX_PARALLEL_TRUSTS)
 
-    async def read_trust(vpd: str) -> tuple[str, NightFigures]:
+    async def read_trust(vpd: str) -> tuple[str, NightStats]:
         async with limit:
             files = None if "ingest" in unavailable else await _read_files(client, vpd, now)
             sent = None if "confirmations" in unavailable else await _read_sent(client, vpd, now)
-        return vpd, NightFigures(files, sent)
+        return vpd, NightStats(files, sent)
 
     return dict(await asyncio.gather(*map(read_trust, vpds)))
 
 
-async def _read_files(client: ServiceClient, vpd: str, now: datetime) -> FileFigures | None:
+async def _read_files(client: ServiceClient, vpd: str, now: datetime) -> FileStats | None:
     files: list[ingest.FileSummary] = []
     cursor = ""
     while True:
@@ -44,7 +44,7 @@ async def _read_files(client: ServiceClient, vpd: str, now: datetime) -> FileFig
             break
         last = recent[-1]
         cursor = f"{last.received_at.isoformat()}~{last.name}~{last.sha256}"
-    return FileFigures(
+    return FileStats(
         files=len(files),
         complete=sum(file.status == "complete" for file in files),
         records=sum(file.records for file in files if file.accounted),
@@ -53,12 +53,12 @@ async def _read_files(client: ServiceClient, vpd: str, now: datetime) -> FileFig
     )
 
 
-async def _read_sent(client: ServiceClient, vpd: str, now: datetime) -> SentFigures | None:
+async def _read_sent(client: ServiceClient, vpd: str, now: datetime) -> SentStats | None:
     yesterday = now.astimezone(LONDON).date() - PERIOD
     try:
         days = await client.call(confirmations.LIST_NIGHTS.at(vpd), since=yesterday)
     except ServiceError:
         return None
-    return SentFigures(
+    return SentStats(
         sum(day.sent for day in days), sum(day.confirmed for day in days), sum(day.refused for day in days)
     )

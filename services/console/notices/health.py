@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console.notices.channels.failures import DeliveryFailure
 from services.console.notices.recipients import HOSTING, Channel, list_trust_channels
 from services.console.schema import FAILING_RECIPIENTS as FAILING
-from shared.attention.matters import Matter, What
+from shared.attention.matters import Issue, IssueKind
 from shared.config import TrustConfig
 
 
@@ -27,7 +27,7 @@ class FailingRecipient:
     since: datetime
 
 
-async def failing_channels(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Matter]:
+async def failing_channels(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
     """Return how many recipients fail, by trust and code.
 
     The hosting team's channels count under the VPD ``*``, which a connection confined to one trust does not see.
@@ -38,7 +38,7 @@ async def failing_channels(connection: AsyncConnection, trusts: Sequence[TrustCo
         if row.vpd == HOSTING or (row.vpd, row.recipient) in configured:
             starts[row.vpd, row.code].append(row.since)
     return [
-        Matter(vpd, What.NOTIFICATIONS_FAILING, len(times), code, min(times))
+        Issue(vpd, IssueKind.NOTIFICATIONS_FAILING, len(times), code, min(times))
         for (vpd, code), times in sorted(starts.items())
     ]
 

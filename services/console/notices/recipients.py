@@ -7,7 +7,7 @@ from typing import Final
 
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import EVERY_TRUST, ConsoleSettings
-from shared.config.notices import Place
+from shared.config.notices import NotificationChannel
 
 HOSTING: Final = EVERY_TRUST
 """Stands for the VPD in rows and issues of the hosting team's channels."""
@@ -19,7 +19,7 @@ class Channel:
 
     vpd: str
     index: int
-    settings: Place
+    settings: NotificationChannel
 
     @property
     def key(self) -> str:
@@ -42,12 +42,12 @@ class Channel:
 
 def list_trust_channels(trusts: Iterable[TrustConfig]) -> list[Channel]:
     """Return the channels of these trusts."""
-    return [Channel(trust.vpd, index, place) for trust in trusts for index, place in enumerate(trust.notify)]
+    return [Channel(trust.vpd, index, settings) for trust in trusts for index, settings in enumerate(trust.notify)]
 
 
 def list_hosting_channels(console: ConsoleSettings) -> list[Channel]:
     """Return the hosting team's channels."""
-    return [Channel(HOSTING, index, place) for index, place in enumerate(console.notify)]
+    return [Channel(HOSTING, index, settings) for index, settings in enumerate(console.notify)]
 
 
 def list_channels(config: BridgeConfig) -> list[Channel]:

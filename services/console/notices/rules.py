@@ -9,36 +9,36 @@ from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from typing import Final, Literal
 
-from shared.attention.matters import Cause, Matter, What
+from shared.attention.matters import IssueCause, Issue, IssueKind
 from shared.clock import LONDON
-from shared.config.notices import Place
+from shared.config.notices import NotificationChannel
 
-Kind = Literal["alert", "over", "summary"]
+NotificationKind = Literal["alert", "over", "summary"]
 
 ALERT_DELAY: Final = timedelta(minutes=10)
-ALERT_DELAYS: Final[Mapping[What, timedelta]] = {What.LMS_WAITS: timedelta(hours=1), What.FILE_HELD: timedelta(hours=1)}
+ALERT_DELAYS: Final[Mapping[IssueKind, timedelta]] = {IssueKind.LMS_WAITS: timedelta(hours=1), IssueKind.FILE_HELD: timedelta(hours=1)}
 """How long an issue lasts before its alert: many end unaided, such as an LMS that is being updated."""
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class TrackedIssue:
     """An issue, and since when the bridge has known of it."""
 
-    matter: Matter
+    issue: Issue
     found_at: datetime
 
     @property
-    def cause(self) -> Cause:
+    def cause(self) -> IssueCause:
         """What an alert is sent once for."""
-        return self.matter.cause
+        return self.issue.cause
 
 
 @dataclass(frozen=True, slots=True)
-class Notice:
+class Notification:
     """The content of a notification."""
 
-    kind: Kind
-    matters: Sequence[Matter]
+    kind: NotificationKind
+    issues: Sequence[Issue]
     unread: Sequence[str] = ()
     """Services that did not respond, so their issues are unknown."""
     day: date | None = None
@@ -46,50 +46,50 @@ class Notice:
 
 
 @dataclass(frozen=True, slots=True)
-class Due:
+class DueNotifications:
     """What a channel is due now, with the causes that these notifications alert to and resolve."""
 
-    notices: Sequence[Notice]
-    told: Collection[Cause] = ()
-    over: Collection[Cause] = ()
+    notifications: Sequence[Notification]
+    alerted: Collection[IssueCause] = ()
+    resolved: Collection[IssueCause] = ()
 
 
-def due(
-    place: Place,
-    found: Iterable[Found],
-    told: Collection[Cause],
+def plan_notifications(
+    channel: NotificationChannel,
+    tracked: Iterable[TrackedIssue],
+    alerted: Collection[IssueCause],
     unread: Sequence[str],
     last_summary: date | None,
     now: datetime,
     *,
     one_shot: bool = False,
-) -> Due:
+) -> DueNotifications:
     """Return the notifications that a channel is due now. ``alerted``: the causes it has had an alert for.
 
     A ``one_shot`` run cannot wait: it alerts without delay, and before the summary's time it sends yesterday's summary
     if that was missed. Otherwise a run scheduled for six o'clock would never send one.
     """
     local = now.astimezone(LONDON)
-    time, issues = local.strftime("%H:%M"), {issue.cause: issue for issue in found}
-    notices: list[Notice] = []
-    if place.summary and (one_shot or time >= place.summary):
-        day = local.date() - timedelta(days=0 if time >= place.summary else 1)
+    time, issues = local.strftime("%H:%M"), {issue.cause: issue for issue in tracked}
+    notifications: list[Notification] = []
+    if channel.summary and (one_shot or time >= channel.summary):
+        day = local.date() - timedelta(days=0 if time >= channel.summary else 1)
         if last_summary is None or last_summary < day:
-            notices.append(Notice("summary", [issue.matter for issue in issues.values()], unread, day))
-    if place.quiet is not None and place.quiet.holds(time):
-        return Due(notices)
+            notifications.append(Notification("summary", [issue.issue for issue in issues.values()], unread, day))
+    if channel.quiet is not None and channel.quiet.contains(time):
+        return DueNotifications(notifications)
     new = [
         issue
         for cause, issue in issues.items()
-        if cause not in told and issue.matter.what in place.alerts and (one_shot or _has_lasted(issue, now))
+        if cause not in alerted and issue.issue.what in channel.alerts and (one_shot or _has_lasted(issue, now))
     ]
-    over = [] if unread else [cause for cause in told if cause not in issues]
+    resolved = [] if unread else [cause for cause in alerted if cause not in issues]
     if new:
-        notices.append(Notice("alert", [issue.matter for issue in new]))
-    if over:
-        notices.append(Notice("over", [Matter(vpd, what, 0, code) for vpd, what, code in sorted(over)]))
-    return Due(notices, [issue.cause for issue in new], over)
+        notifications.append(Notification("alert", [issue.issue for issue in new]))
+    if resolved:
+        notifications.append(Notification("over", [Issue(vpd, what, 0, code) for vpd, what, code in sorted(resolved)]))
+    return DueNotifications(notifications, [issue.cause for issue in new], resolved)
 
 
-def _has_lasted(issue: Found, now: datetime) -> bool:
-    return now - issue.found_at >= ALERT_DELAYS.get(issue.matter.what, ALERT_DELAY)
+def _has_lasted(issue: TrackedIssue, now: datetime) -> bool:
+    return now - issue.found_at >= ALERT_DELAYS.get(issue.issue.what, ALERT_DELAY)

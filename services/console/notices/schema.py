@@ -18,7 +18,7 @@ from sqlalchemy import (
 from sqlalchemy.dialects.postgresql import ARRAY, JSONB
 
 
-def matters(metadata: MetaData) -> Table:
+def issues(metadata: MetaData) -> Table:
     """The issues that each service last reported."""
     return Table(
         "matters",
@@ -45,7 +45,7 @@ def nights(metadata: MetaData) -> Table:
     )
 
 
-def told(metadata: MetaData) -> Table:
+def notified(metadata: MetaData) -> Table:
     """The alerts that each channel has had for issues that are still open."""
     return Table(
         "told",
@@ -58,7 +58,7 @@ def told(metadata: MetaData) -> Table:
     )
 
 
-def notices(metadata: MetaData) -> Table:
+def notifications(metadata: MetaData) -> Table:
     """The notifications and their delivery state."""
     return Table(
         "notices",

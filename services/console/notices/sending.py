@@ -9,7 +9,7 @@ from services.console.notices.channels.mail import Mailer
 from services.console.notices.channels.threads import run_in_own_thread
 from services.console.notices.channels.webhook import post_webhook
 from services.console.notices.recipients import Channel
-from services.console.notices.words import Text
+from services.console.notices.words import NotificationText
 from shared.config.console import ConsoleSettings
 from shared.errors import ConfigurationError
 
@@ -19,7 +19,7 @@ Results = dict[str, DeliveryFailure | None]
 """By recipient key; None means delivered."""
 
 
-class Sender:
+class ChannelSender:
     """Sends to any kind of channel."""
 
     def __init__(self, console: ConsoleSettings) -> None:
@@ -27,7 +27,7 @@ class Sender:
         self._console_url = console.address or ""
 
     async def send(
-        self, channel: Channel, recipients: Collection[str], message_id: str, text: Text, finished: set[str]
+        self, channel: Channel, recipients: Collection[str], message_id: str, text: NotificationText, finished: set[str]
     ) -> Results:
         """Send to some recipients of a channel, and add to ``finished`` those that need no retry. Never raises.
 
@@ -41,15 +41,15 @@ class Sender:
         return results
 
     async def _send(
-        self, channel: Channel, recipients: Collection[str], message_id: str, text: Text, finished: set[str]
+        self, channel: Channel, recipients: Collection[str], message_id: str, text: NotificationText, finished: set[str]
     ) -> Results:
-        place, addresses = channel.settings, channel.recipients
-        if place.webhook and place.secret_file:
-            return dict.fromkeys(recipients, await post_webhook(place.webhook, place.secret_file, message_id, text))
-        if place.address_file:
-            post = partial(post_to_chat, place.address_file, text, self._console_url, finished)
+        settings, addresses = channel.settings, channel.recipients
+        if settings.webhook and settings.secret_file:
+            return dict.fromkeys(recipients, await post_webhook(settings.webhook, settings.secret_file, message_id, text))
+        if settings.address_file:
+            post = partial(post_to_chat, settings.address_file, text, self._console_url, finished)
             return dict.fromkeys(recipients, await run_in_own_thread(post))
         if self._mailer is None:
             raise ConfigurationError(NO_MAIL_SERVER)
-        results = await self._mailer.send(place.mail, [addresses[key] for key in recipients], message_id, text)
+        results = await self._mailer.send(settings.mail, [addresses[key] for key in recipients], message_id, text)
         return {key: results[addresses[key]] for key in recipients}

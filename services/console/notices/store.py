@@ -8,27 +8,27 @@ from sqlalchemy import delete, func, insert, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.notices.recipients import HOSTING, Channel
-from services.console.notices.rules import Due, Found
-from services.console.notices.words import Text
-from services.console.schema import MATTERS, NOTICES, TOLD
-from shared.attention.matters import Cause, Matter, What
+from services.console.notices.rules import DueNotifications, TrackedIssue
+from services.console.notices.words import NotificationText
+from services.console.schema import ISSUES, NOTICES, NOTIFIED
+from shared.attention.matters import IssueCause, Issue, IssueKind
 from shared.db import locks
 
 RETENTION: Final = timedelta(days=30)
 """How long finished notifications are kept."""
 
-_WITHOUT_SERVED_TRUST: Final = (What.TRUST_REMOVED, What.SETTINGS, What.NOTIFICATIONS_FAILING)
+_WITHOUT_SERVED_TRUST: Final = (IssueKind.TRUST_REMOVED, IssueKind.SETTINGS, IssueKind.NOTIFICATIONS_FAILING)
 """Kinds whose VPD need not be a served trust's. Only the hosting team's channels get those."""
 
 
-async def is_free(connection: AsyncConnection) -> bool:
+async def try_lock(connection: AsyncConnection) -> bool:
     """Try to take the lock until the transaction ends."""
     return await locks.try_lock_for_transaction(connection, locks.NOTICE_PLANNING)
 
 
-async def learn(connection: AsyncConnection, service: str, matters: Iterable[Matter], now: datetime) -> None:
+async def replace_issues(connection: AsyncConnection, service: str, issues: Iterable[Issue], now: datetime) -> None:
     """Replace a service's stored issues. One that was stored already keeps its start time."""
-    rows = {(matter.vpd, matter.what.value, matter.code): matter.number for matter in matters if matter.number}
+    rows = {(issue.vpd, issue.what.value, issue.code): issue.number for issue in issues if issue.number}
     keys = sorted(rows)
     columns = {
         "service": service,
@@ -40,27 +40,27 @@ async def learn(connection: AsyncConnection, service: str, matters: Iterable[Mat
     await connection.execute(_UPSERT, columns | {"number": [rows[key] for key in keys], "now": now})
 
 
-async def found(connection: AsyncConnection) -> list[Found]:
+async def list_tracked(connection: AsyncConnection) -> list[TrackedIssue]:
     """Return the stored issues, the oldest first."""
-    since = func.min(MATTERS.c.found_at)
+    since = func.min(ISSUES.c.found_at)
     query = (
-        select(MATTERS.c.vpd, MATTERS.c.what, MATTERS.c.code, func.sum(MATTERS.c.number), since)
-        .where(MATTERS.c.what.in_(list(What)))  # during an upgrade a newer replica may store new kinds
-        .group_by(MATTERS.c.vpd, MATTERS.c.what, MATTERS.c.code)
-        .order_by(since, MATTERS.c.vpd, MATTERS.c.what, MATTERS.c.code)
+        select(ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code, func.sum(ISSUES.c.number), since)
+        .where(ISSUES.c.what.in_(list(IssueKind)))  # during an upgrade a newer replica may store new kinds
+        .group_by(ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code)
+        .order_by(since, ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code)
     )
     return [
-        Found(Matter(vpd, What(what), int(number), code, found_at), found_at)
+        TrackedIssue(Issue(vpd, IssueKind(what), int(number), code, found_at), found_at)
         for vpd, what, code, number, found_at in await connection.execute(query)
     ]
 
 
-async def told(connection: AsyncConnection, channel: Channel) -> set[Cause]:
+async def list_alerted(connection: AsyncConnection, channel: Channel) -> set[IssueCause]:
     """Return the causes that a channel has had an alert of."""
-    query = select(TOLD.c.vpd, TOLD.c.what, TOLD.c.code).where(TOLD.c.place == channel.key, TOLD.c.what.in_(list(What)))
+    query = select(NOTIFIED.c.vpd, NOTIFIED.c.what, NOTIFIED.c.code).where(NOTIFIED.c.place == channel.key, NOTIFIED.c.what.in_(list(IssueKind)))
     if channel.vpd != HOSTING:
-        query = query.where(TOLD.c.vpd == channel.vpd)
-    return {(vpd, What(what), code) for vpd, what, code in await connection.execute(query)}
+        query = query.where(NOTIFIED.c.vpd == channel.vpd)
+    return {(vpd, IssueKind(what), code) for vpd, what, code in await connection.execute(query)}
 
 
 async def find_last_summary(connection: AsyncConnection, channel: Channel, today: date) -> date | None:
@@ -72,27 +72,27 @@ async def find_last_summary(connection: AsyncConnection, channel: Channel, today
     return day
 
 
-async def note(connection: AsyncConnection, channel: Channel, due: Due, texts: Sequence[Text], now: datetime) -> None:
+async def queue_notifications(connection: AsyncConnection, channel: Channel, due: DueNotifications, texts: Sequence[NotificationText], now: datetime) -> None:
     """Queue a channel's notifications, one text each, and record the causes that they alert to and resolve."""
-    place = channel.key
-    for notice, message in zip(due.notices, texts, strict=True):
+    channel_key = channel.key
+    for notification, message in zip(due.notifications, texts, strict=True):
         await connection.execute(
             insert(NOTICES).values(
-                vpd=channel.vpd, place=place, kind=notice.kind, day=notice.day,
+                vpd=channel.vpd, place=channel_key, kind=notification.kind, day=notification.day,
                 title=message.title, lines=list(message.lines), made_at=now, next_at=now,
             )
         )  # fmt: skip
-    for vpd, what, code in due.told:
-        await connection.execute(insert(TOLD).values(vpd=vpd, place=place, what=what.value, code=code, at=now))
-    for vpd, what, code in due.over:
-        is_cause = (TOLD.c.vpd == vpd) & (TOLD.c.what == what.value) & (TOLD.c.code == code)
-        await connection.execute(delete(TOLD).where(TOLD.c.place == place, is_cause))
+    for vpd, what, code in due.alerted:
+        await connection.execute(insert(NOTIFIED).values(vpd=vpd, place=channel_key, what=what.value, code=code, at=now))
+    for vpd, what, code in due.resolved:
+        is_cause = (NOTIFIED.c.vpd == vpd) & (NOTIFIED.c.what == what.value) & (NOTIFIED.c.code == code)
+        await connection.execute(delete(NOTIFIED).where(NOTIFIED.c.place == channel_key, is_cause))
 
 
-async def forget(connection: AsyncConnection, now: datetime, served: Collection[str]) -> None:
+async def prune(connection: AsyncConnection, now: datetime, served: Collection[str]) -> None:
     """Delete old notifications, and the issues of trusts that have left: those end without being resolved."""
     await connection.execute(delete(NOTICES).where(NOTICES.c.next_at.is_(None), NOTICES.c.made_at < now - RETENTION))
-    for table in (MATTERS, TOLD):
+    for table in (ISSUES, NOTIFIED):
         has_left = table.c.vpd.not_in(list(served)) & table.c.what.not_in(_WITHOUT_SERVED_TRUST)
         await connection.execute(delete(table).where(has_left))
 

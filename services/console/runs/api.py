@@ -4,32 +4,32 @@ from typing import Annotated
 
 from fastapi import APIRouter, Depends, Path
 
-from services.console.api import storable, to_selection
-from services.console.runs.operations import items, listed, shown
-from services.console.runs.planning import Pace, Planner
+from services.console.api import reject_nul_characters, to_selection
+from services.console.runs.operations import list_items, list_operations, get_operation
+from services.console.runs.planning import RunOptions, BulkPlanner
 from shared.contracts import dead_letter_runs as contract
 from shared.contracts.base import MAX_BIGINT, Reason
-from shared.db.engine import Reader
+from shared.db.engine import TrustReader
 from shared.json_types import Json
 from shared.service.routing import Vpd, handle
 
 RunNumber = Annotated[int, Path(ge=1, le=MAX_BIGINT)]
 
 
-def make_runs_router(reader: Reader, planner: Planner) -> APIRouter:
+def make_runs_router(reader: TrustReader, planner: BulkPlanner) -> APIRouter:
     """Return the routes."""
-    router = APIRouter(tags=["dead letters"], dependencies=[Depends(storable)])
+    router = APIRouter(tags=["dead letters"], dependencies=[Depends(reject_nul_characters)])
     _add_plans(router, reader, planner)
     _add_decisions(router, planner)
     return router
 
 
-def _add_plans(router: APIRouter, reader: Reader, planner: Planner) -> None:
+def _add_plans(router: APIRouter, reader: TrustReader, planner: BulkPlanner) -> None:
     @handle(router, contract.LIST_RUNS)
     async def list_runs(vpd: Vpd, query: contract.RunQuery) -> list[Json]:
         """List plans and runs, newest first."""
         async with reader.trust(vpd) as connection:
-            return await listed(connection, vpd, limit=query.limit)
+            return await list_operations(connection, vpd, limit=query.limit)
 
     @handle(router, contract.PLAN_RUN)
     async def plan_run(vpd: Vpd, body: contract.PlanRequest) -> Json:
@@ -37,23 +37,23 @@ def _add_plans(router: APIRouter, reader: Reader, planner: Planner) -> None:
 
         ``state`` is ``proposed`` if a second person has to approve the plan, otherwise ``planned``.
         """
-        pace = Pace(body.canary, body.per_second, body.allowed_percent, body.insist)
+        pace = RunOptions(body.canary, body.per_second, body.allowed_percent, body.insist)
         return await planner.plan(vpd, body.kind, to_selection(body), body.who, body.why, pace)
 
     @handle(router, contract.GET_RUN)
     async def get_run(vpd: Vpd, number: RunNumber) -> Json:
         """Show a run with its expected and actual outcomes."""
         async with reader.trust(vpd) as connection:
-            return await shown(connection, vpd, number)
+            return await get_operation(connection, vpd, number)
 
     @handle(router, contract.LIST_RUN_ITEMS)
     async def list_run_items(vpd: Vpd, number: RunNumber, query: contract.RunItemQuery) -> list[Json]:
         """List a run's dead letters in order, each with its expected and actual outcome."""
         async with reader.trust(vpd) as connection:
-            return await items(connection, vpd, number, state=query.state, after=query.after, limit=query.limit)
+            return await list_items(connection, vpd, number, state=query.state, after=query.after, limit=query.limit)
 
 
-def _add_decisions(router: APIRouter, planner: Planner) -> None:
+def _add_decisions(router: APIRouter, planner: BulkPlanner) -> None:
     @handle(router, contract.APPROVE_RUN)
     async def approve_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
         """Approve a plan. The person who proposed it cannot."""

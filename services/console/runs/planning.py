@@ -11,29 +11,29 @@ import msgspec
 from sqlalchemy import insert, select, update
 
 from services.console import audit, store
-from services.console.audit import Deed
-from services.console.dead_letters.checking import Schemas
-from services.console.dead_letters.search import Selection, hashed
+from services.console.audit import DeadLetterAction
+from services.console.dead_letters.checking import RecordValidator
+from services.console.dead_letters.search import Selection, hash_search
 from services.console.domain import (
     DeadLetterError,
-    Kind,
+    OperationKind,
     check_approve,
     check_pause,
     check_resume,
     check_reverse,
     check_start,
     check_stop,
-    large,
+    needs_approval,
 )
-from services.console.limits import Limits
-from services.console.runs.collecting import NO_SEARCH, STRETCH, Collector
-from services.console.runs.operations import counts, items_at, items_of, locked, of, operation_of, shown
+from services.console.limits import DeadLetterLimits
+from services.console.runs.collecting import NO_SEARCH, CHUNK_SIZE, PlanCollector
+from services.console.runs.operations import count_items, match_positions, match_items, lock_operation, build_update, to_domain, get_operation
 from services.console.schema import ITEMS, OPERATIONS
-from shared.db.unit import Unit, Work
+from shared.db.unit import UnitOfWork, UnitOfWorkFactory
 
 
 @dataclass(frozen=True, slots=True)
-class Pace:
+class RunOptions:
     """A run's limits; None uses the settings. With ``insist``, records expected to fail are sent too."""
 
     canary: int | None = None
@@ -42,22 +42,22 @@ class Pace:
     insist: bool = False
 
 
-class Planner:
+class BulkPlanner:
     """Creates plans and applies operators' decisions on them."""
 
-    def __init__(self, work: Work, schemas: Schemas | None = None, limits: Limits | None = None) -> None:
+    def __init__(self, work: UnitOfWorkFactory, schemas: RecordValidator | None = None, limits: DeadLetterLimits | None = None) -> None:
         self._work = work
-        self._collector = Collector(work.clock, schemas or Schemas())
-        self.limits = limits or Limits()
+        self._collector = PlanCollector(work.clock, schemas or RecordValidator())
+        self.limits = limits or DeadLetterLimits()
 
     async def plan(
         self,
         vpd: str,
-        kind: Kind,
+        kind: OperationKind,
         selection: Selection,
         who: str,
         why: str,
-        pace: Pace | None = None,
+        options: RunOptions | None = None,
         *,
         at_once: bool = True,
     ) -> dict[str, Any]:
@@ -68,9 +68,9 @@ class Planner:
         """
         if not why.strip():
             raise DeadLetterError("a reason is needed")
-        pace = pace or Pace()
-        async with self._work.unit() as unit:
-            search = await hashed(unit.connection, vpd, selection.search) if selection.search else None
+        options = options or RunOptions()
+        async with self._work.unit() as uow:
+            search = await hash_search(uow.connection, vpd, selection.search) if selection.search else None
             values = {
                 "vpd": vpd,
                 "kind": kind,
@@ -81,117 +81,117 @@ class Planner:
                 "changed_at": self._work.clock.now(),
                 "selection": msgspec.to_builtins(search) if search else NO_SEARCH,
                 "ids": sorted(set(selection.ids)),
-                "canary": pace.canary or self.limits.canary,
-                "per_second": pace.per_second or self.limits.per_second,
+                "canary": options.canary or self.limits.canary,
+                "per_second": options.per_second or self.limits.per_second,
                 "allowed_percent": (
-                    self.limits.allowed_percent if pace.allowed_percent is None else pace.allowed_percent
+                    self.limits.allowed_percent if options.allowed_percent is None else options.allowed_percent
                 ),
-                "insist": pace.insist,
+                "insist": options.insist,
             }
-            made = await unit.connection.scalar(insert(OPERATIONS).values(values).returning(OPERATIONS.c.id))
-            number = int(made or 0)
-            more = await self._stretch(unit, await locked(unit, vpd, number))
-            if not more and not await unit.connection.scalar(
-                select(ITEMS.c.place).where(items_of(vpd, number)).limit(1)
+            inserted_id = await uow.connection.scalar(insert(OPERATIONS).values(values).returning(OPERATIONS.c.id))
+            number = int(inserted_id or 0)
+            more = await self._collect_chunk(uow, await lock_operation(uow, vpd, number))
+            if not more and not await uow.connection.scalar(
+                select(ITEMS.c.place).where(match_items(vpd, number)).limit(1)
             ):
                 raise DeadLetterError(f"trust {vpd} has no dead letter that matches")
-            deed = Deed(who, f"plan {kind}", why, number)
-            await audit.write(unit.connection, vpd, self._work.clock.now(), [("", deed)])
+            entry = DeadLetterAction(who, f"plan {kind}", why, number)
+            await audit.record_actions(uow.connection, vpd, self._work.clock.now(), [("", entry)])
         while at_once and await self.collect(vpd, number):
             pass
         return await self.show(vpd, number)
 
     async def collect(self, vpd: str, number: int) -> bool:
         """Collect the next letters of a plan; return whether there may be more."""
-        async with self._work.unit() as unit:
-            row = await locked(unit, vpd, number)
-            return row.state == "collecting" and await self._stretch(unit, row)
+        async with self._work.unit() as uow:
+            row = await lock_operation(uow, vpd, number)
+            return row.state == "collecting" and await self._collect_chunk(uow, row)
 
     async def approve(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
         """Approve a large plan as the second person. Raises DeadLetterError for its proposer."""
-        async with self._work.unit() as unit:
-            row = await locked(unit, vpd, number)
-            check_approve(operation_of(row), who)
-            await self._turn(unit, row, "approve", who, why, state="planned", approver=who)
+        async with self._work.unit() as uow:
+            row = await lock_operation(uow, vpd, number)
+            check_approve(to_domain(row), who)
+            await self._change_state(uow, row, "approve", who, why, state="planned", approver=who)
         return await self.show(vpd, number)
 
     async def start(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
         """Start a plan. Raises DeadLetterError if it still needs approval."""
-        async with self._work.unit() as unit:
-            row = await locked(unit, vpd, number)
-            check_start(operation_of(row))
-            await self._turn(unit, row, "start", who, why, state="running", starter=who)
+        async with self._work.unit() as uow:
+            row = await lock_operation(uow, vpd, number)
+            check_start(to_domain(row))
+            await self._change_state(uow, row, "start", who, why, state="running", starter=who)
         return await self.show(vpd, number)
 
     async def pause(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
         """Pause a run until it is resumed."""
-        async with self._work.unit() as unit:
-            row = await locked(unit, vpd, number)
-            check_pause(operation_of(row))
-            await self._turn(unit, row, "pause", who, why, state="paused", reason=f"paused by {who}")
+        async with self._work.unit() as uow:
+            row = await lock_operation(uow, vpd, number)
+            check_pause(to_domain(row))
+            await self._change_state(uow, row, "pause", who, why, state="paused", reason=f"paused by {who}")
         return await self.show(vpd, number)
 
     async def resume(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
         """Resume a paused or halted run. After a halt, earlier failures no longer count."""
-        async with self._work.unit() as unit:
-            row = await locked(unit, vpd, number)
-            check_resume(operation_of(row))
-            failed = (await counts(unit.connection, vpd, number)).get("failed", 0)
+        async with self._work.unit() as uow:
+            row = await lock_operation(uow, vpd, number)
+            check_resume(to_domain(row))
+            failed = (await count_items(uow.connection, vpd, number)).get("failed", 0)
             forgiven = failed if row.state == "halted" else row.forgiven
-            await self._turn(unit, row, "resume", who, why, state="running", reason="", forgiven=forgiven)
+            await self._change_state(uow, row, "resume", who, why, state="running", reason="", forgiven=forgiven)
         return await self.show(vpd, number)
 
     async def stop(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
         """End a plan or run permanently. Records already sent are not recalled."""
-        async with self._work.unit() as unit:
-            row = await locked(unit, vpd, number)
-            check_stop(operation_of(row))
-            await self._turn(unit, row, "stop", who, why, state="stopped", reason=f"stopped by {who}")
+        async with self._work.unit() as uow:
+            row = await lock_operation(uow, vpd, number)
+            check_stop(to_domain(row))
+            await self._change_state(uow, row, "stop", who, why, state="stopped", reason=f"stopped by {who}")
         return await self.show(vpd, number)
 
     async def undo(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
         """Reopen every dead letter that a discard closed and that is still closed."""
-        while await self._reopen_some(vpd, number, who, why):
+        while await self._reopen_chunk(vpd, number, who, why):
             pass
         return await self.show(vpd, number)
 
     async def show(self, vpd: str, number: int) -> dict[str, Any]:
         """Return the current state of a plan or run. Raises DeadLetterError."""
         async with self._work.reading() as connection:
-            return await shown(connection, vpd, number)
+            return await get_operation(connection, vpd, number)
 
-    async def _stretch(self, unit: Unit, row: store.AnyRow) -> bool:
+    async def _collect_chunk(self, uow: UnitOfWork, row: store.AnyRow) -> bool:
         """Add the next letters to a plan; return whether there may be more."""
-        found = await self._collector.add_some(unit.connection, row)
-        values: dict[str, Any] = {"total": found.total, "collected": found.seen, "after": found.last}
-        values["expected"] = found.expected
-        if found.ended:
-            alone = {"replays_alone": self.limits.replays_alone, "discards_alone": self.limits.discards_alone}
-            state = "proposed" if large(row.kind, found.total, **alone) else "planned"
-            values |= {"state": state, "stage_end": min(row.canary, found.total)}
-        await unit.connection.execute(of(row).values(values))
-        return not found.ended
+        progress = await self._collector.add_chunk(uow.connection, row)
+        values: dict[str, Any] = {"total": progress.total, "collected": progress.seen, "after": progress.last}
+        values["expected"] = progress.expected
+        if progress.ended:
+            thresholds = {"replays_alone": self.limits.replays_alone, "discards_alone": self.limits.discards_alone}
+            state = "proposed" if needs_approval(row.kind, progress.total, **thresholds) else "planned"
+            values |= {"state": state, "stage_end": min(row.canary, progress.total)}
+        await uow.connection.execute(build_update(row).values(values))
+        return not progress.ended
 
-    async def _reopen_some(self, vpd: str, number: int, who: str, why: str) -> int:
-        async with self._work.unit() as unit:
-            row = await locked(unit, vpd, number)
-            check_reverse(operation_of(row))
-            query_ = select(ITEMS.c.letter, ITEMS.c.place).where(items_of(vpd, number), ITEMS.c.state == "discarded")
-            items = (await unit.connection.execute(query_.order_by(ITEMS.c.place).limit(STRETCH))).all()
+    async def _reopen_chunk(self, vpd: str, number: int, who: str, why: str) -> int:
+        async with self._work.unit() as uow:
+            row = await lock_operation(uow, vpd, number)
+            check_reverse(to_domain(row))
+            query = select(ITEMS.c.letter, ITEMS.c.place).where(match_items(vpd, number), ITEMS.c.state == "discarded")
+            items = (await uow.connection.execute(query.order_by(ITEMS.c.place).limit(CHUNK_SIZE))).all()
             letters = [item.letter for item in items]
-            held = await store.locked(unit.connection, vpd, letters)
-            opened = [one for one in letters if held[one].state == "discarded"]
-            await store.change(unit.connection, vpd, opened, {"state": "open", "closed_at": None})
-            deed = Deed(who, "undo", why, number, (), {"state": "discarded"}, {"state": "open"})
-            await audit.write(unit.connection, vpd, self._work.clock.now(), [(one, deed) for one in opened])
+            rows = await store.lock_letters(uow.connection, vpd, letters)
+            opened = [letter_id for letter_id in letters if rows[letter_id].state == "discarded"]
+            await store.update_letters(uow.connection, vpd, opened, {"state": "open", "closed_at": None})
+            entry = DeadLetterAction(who, "undo", why, number, (), {"state": "discarded"}, {"state": "open"})
+            await audit.record_actions(uow.connection, vpd, self._work.clock.now(), [(letter_id, entry) for letter_id in opened])
             if items:
-                done = update(ITEMS).where(items_at(vpd, number, [item.place for item in items]))
-                await unit.connection.execute(done.values(state="undone", at=self._work.clock.now()))
+                statement = update(ITEMS).where(match_positions(vpd, number, [item.place for item in items]))
+                await uow.connection.execute(statement.values(state="undone", at=self._work.clock.now()))
         return len(letters)
 
-    async def _turn(
+    async def _change_state(
         self,
-        unit: Unit,
+        uow: UnitOfWork,
         row: store.AnyRow,
         action: str,
         who: str,
@@ -199,6 +199,6 @@ class Planner:
         **values: Any,  # noqa: ANN401 - columns
     ) -> None:
         now = self._work.clock.now()
-        await unit.connection.execute(of(row).values(changed_at=now, **values))
-        deed = Deed(who, action, why, row.id, (), {"state": row.state}, {"state": values["state"]})
-        await audit.write(unit.connection, row.vpd, now, [("", deed)])
+        await uow.connection.execute(build_update(row).values(changed_at=now, **values))
+        entry = DeadLetterAction(who, action, why, row.id, (), {"state": row.state}, {"state": values["state"]})
+        await audit.record_actions(uow.connection, row.vpd, now, [("", entry)])

@@ -13,7 +13,7 @@ from starlette.responses import HTMLResponse, Response
 from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
-from services.console.web.access.oidc import Provider
+from services.console.web.access.oidc import IdentityProvider
 from services.console.web.headers import SecurityHeaders
 from services.console.web.pages import (
     audit,
@@ -35,18 +35,18 @@ from services.console.web.pages.completions import nights as completions
 from services.console.web.pages.compliance import board as compliance
 from services.console.web.pages.mappings import versions as mappings
 from services.console.web.pages.overview import acknowledge, tonight
-from services.console.web.site import HERE, Page, Site, Visit, endpoint, error_page
+from services.console.web.site import WEB_DIR, Page, ConsoleContext, PageRequest, endpoint, error_page
 from shared.config import BridgeConfig
 from shared.errors import ConfigurationError, TransientError
 from shared.saved.secrets import read_secret
-from shared.transient import code_of, is_transient, sqlstate
+from shared.transient import get_error_code, is_transient, get_sqlstate
 
 log = structlog.get_logger(__name__)
 
 
-async def accessibility(visit: Visit) -> Response:
+async def accessibility(context: PageRequest) -> Response:
     """Show the accessibility statement."""
-    return visit.page("frame/accessibility.html")
+    return context.page("frame/accessibility.html")
 
 
 _TRUST: Final = "/trusts/{vpd}"
@@ -54,7 +54,7 @@ _RUN: Final = f"{_TRUST}/dead-letter-runs/{{number}}"
 _LETTER: Final = f"{_TRUST}/dead-letters/{{letter}}"
 _PAGES: Final[dict[tuple[str, str], Page]] = {
     ("GET", "/sign-in"): sign_in.sign_in,
-    ("POST", "/sign-in"): sign_in.local,
+    ("POST", "/sign-in"): sign_in.sign_in_locally,
     ("GET", "/sign-in/start"): sign_in.start,
     ("GET", "/sign-in/callback"): sign_in.callback,
     ("GET", "/signed-out"): sign_in.signed_out,
@@ -63,10 +63,10 @@ _PAGES: Final[dict[tuple[str, str], Page]] = {
     ("GET", "/"): tonight.home,
     ("GET", "/switch"): tonight.switch,
     ("GET", f"{_TRUST}/tonight"): tonight.tonight,
-    ("GET", f"{_TRUST}/files"): files.listing,
+    ("GET", f"{_TRUST}/files"): files.list_files,
     ("GET", f"{_TRUST}/files/{{name}}"): files.show,
     ("POST", f"{_TRUST}/files/{{name}}"): files.decide,
-    ("GET", f"{_TRUST}/dead-letters"): letters.listing,
+    ("GET", f"{_TRUST}/dead-letters"): letters.list_dead_letters,
     ("POST", f"{_TRUST}/dead-letters"): letters.find_staff,
     ("GET", _LETTER): letters.show,
     ("POST", f"{_LETTER}/reveal"): letters.reveal,
@@ -74,9 +74,9 @@ _PAGES: Final[dict[tuple[str, str], Page]] = {
     ("POST", f"{_LETTER}/replay"): letters.replay,
     ("POST", f"{_LETTER}/discard"): letters.discard,
     ("POST", f"{_LETTER}/undo"): letters.undo,
-    ("POST", f"{_LETTER}/look-after"): letters.look_after,
-    ("GET", f"{_TRUST}/dead-letter-runs"): runs.listing,
-    ("POST", f"{_TRUST}/dead-letter-runs"): runs.make,
+    ("POST", f"{_LETTER}/look-after"): letters.annotate,
+    ("GET", f"{_TRUST}/dead-letter-runs"): runs.list_plans,
+    ("POST", f"{_TRUST}/dead-letter-runs"): runs.create_plan,
     ("POST", f"{_TRUST}/dead-letter-runs/new"): runs.prepare,
     ("GET", _RUN): runs.show,
     ("POST", f"{_RUN}/approve"): runs.approve,
@@ -85,10 +85,10 @@ _PAGES: Final[dict[tuple[str, str], Page]] = {
     ("POST", f"{_RUN}/resume"): runs.resume,
     ("POST", f"{_RUN}/stop"): runs.stop,
     ("POST", f"{_RUN}/undo"): runs.undo,
-    ("GET", f"{_TRUST}/audit"): audit.listing,
+    ("GET", f"{_TRUST}/audit"): audit.list_entries,
     ("POST", f"{_TRUST}/audit"): audit.find_person,
     ("GET", f"{_TRUST}/audit/download"): audit.download,
-    ("GET", f"{_TRUST}/person"): person.ask,
+    ("GET", f"{_TRUST}/person"): person.show_form,
     ("POST", f"{_TRUST}/person"): person.find,
     ("POST", f"{_TRUST}/person/file"): person.reveal,
     ("GET", f"{_TRUST}/settings"): settings.show,
@@ -106,55 +106,55 @@ _PAGES: Final[dict[tuple[str, str], Page]] = {
 }
 
 
-def make_pages(site: Site) -> SecurityHeaders:
+def create_pages_app(site: ConsoleContext) -> SecurityHeaders:
     """Return the application. Raises KeyError if a page is missing from the permissions table."""
     routes: list[Route | Mount] = [
         Route(path, endpoint(site, method, path, page), methods=[method]) for (method, path), page in _PAGES.items()
     ]
-    routes.append(Mount("/static", StaticFiles(directory=HERE / "static")))
-    pages = Starlette(routes=routes, exception_handlers=_handlers(site))
+    routes.append(Mount("/static", StaticFiles(directory=WEB_DIR / "static")))
+    pages = Starlette(routes=routes, exception_handlers=_exception_handlers(site))
     https = site.demo is None and (site.config.console.address or "").startswith("https")
     return SecurityHeaders(pages, (site.provider.origin,) if site.provider else (), https=https)
 
 
-def provider_of(config: BridgeConfig) -> Provider | None:
+def create_identity_provider(config: BridgeConfig) -> IdentityProvider | None:
     """Return the configured identity provider. Raises ConfigurationError if its secret cannot be read."""
     console = config.console
     if console.sign_in is None:
         return None
     path = console.sign_in.client_secret_file
 
-    def secret() -> str:
+    def read_client_secret() -> str:
         try:
             return read_secret(path) if path else ""
         except ConfigurationError as error:
             raise ConfigurationError(f"'console.sign_in.client_secret_file': {error.sentence}") from None
 
-    secret()
-    return Provider(console, secret, [trust.vpd for trust in config.trusts])
+    read_client_secret()
+    return IdentityProvider(console, read_client_secret, [trust.vpd for trust in config.trusts])
 
 
-def _handlers(site: Site) -> dict[int | type[Exception], Callable[[Request, Exception], Response]]:
-    def told(request: Request, status: int, sentence: str) -> Response:
-        return error_page(Visit(site, request, None), status, sentence)
+def _exception_handlers(site: ConsoleContext) -> dict[int | type[Exception], Callable[[Request, Exception], Response]]:
+    def render_error(request: Request, status: int, sentence: str) -> Response:
+        return error_page(PageRequest(site, request, None), status, sentence)
 
-    def refused(request: Request, error: Exception) -> Response:
+    def handle_http_error(request: Request, error: Exception) -> Response:
         status = error.status_code if isinstance(error, HTTPException) else 500
-        words = {404: "Check the address, or begin at the first page.", 405: "A page cannot be asked for in this way."}
-        return told(request, status, words.get(status, "This cannot be answered."))
+        messages = {404: "Check the address, or begin at the first page.", 405: "A page cannot be asked for in this way."}
+        return render_error(request, status, messages.get(status, "This cannot be answered."))
 
-    def away(request: Request, error: Exception) -> Response:
+    def handle_unavailable(request: Request, error: Exception) -> Response:
         if is_transient(error):
-            return told(
-                request, 503, f"The database is away ({code_of(error)}). Nothing is lost; try again in a moment."
+            return render_error(
+                request, 503, f"The database is away ({get_error_code(error)}). Nothing is lost; try again in a moment."
             )
-        if sqlstate(error).startswith("22"):
-            return told(request, 422, "A value holds something that cannot be stored.")
-        return failed(request, error)
+        if get_sqlstate(error).startswith("22"):
+            return render_error(request, 422, "A value holds something that cannot be stored.")
+        return handle_unexpected(request, error)
 
-    def failed(_: Request, error: Exception) -> Response:
+    def handle_unexpected(_: Request, error: Exception) -> Response:
         log.error("page failed", error=type(error).__name__)
         return HTMLResponse(site.templates.get_template("frame/failed.html").render(), 500)
 
-    kinds = (DBAPIError, PoolTimeoutError, TransientError, OSError)
-    return {HTTPException: refused, 500: failed, **dict.fromkeys(kinds, away)}
+    error_types = (DBAPIError, PoolTimeoutError, TransientError, OSError)
+    return {HTTPException: handle_http_error, 500: handle_unexpected, **dict.fromkeys(error_types, handle_unavailable)}

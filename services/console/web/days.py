@@ -3,12 +3,12 @@
 from datetime import date
 from typing import Final
 
-from shared.saved.days import moment_of
+from shared.saved.days import parse_datetime
 
-SAY_DAY: Final = "Write the day as 31/03/2026"
+DATE_FORMAT_MESSAGE: Final = "Write the day as 31/03/2026"
 
 
-def typed_day(said: str) -> date | None:
+def parse_form_date(text: str) -> date | None:
     """Return the date in the text, or None if it is not a date."""
-    moment = moment_of(said)
-    return moment.date() if moment else None
+    timestamp = parse_datetime(text)
+    return timestamp.date() if timestamp else None

@@ -6,7 +6,7 @@ from typing import Final
 from starlette.datastructures import MutableHeaders
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-FIXED: Final = {
+STATIC_HEADERS: Final = {
     "X-Content-Type-Options": "nosniff",
     "X-Frame-Options": "DENY",
     "Referrer-Policy": "same-origin",
@@ -16,7 +16,7 @@ FIXED: Final = {
 }
 
 
-def policy(forms: Sequence[str]) -> str:
+def content_security_policy(form_origins: Sequence[str]) -> str:
     """Return the content security policy: same-origin resources only, nothing inline.
 
     ``form_origins`` lists other origins a form may submit to; sign-out ends at the identity provider.
@@ -28,7 +28,7 @@ def policy(forms: Sequence[str]) -> str:
             "style-src 'self'",
             "img-src 'self' data:",
             "connect-src 'self'",
-            " ".join(("form-action 'self'", *forms)),
+            " ".join(("form-action 'self'", *form_origins)),
             "frame-ancestors 'none'",
             "base-uri 'none'",
         )
@@ -38,9 +38,9 @@ def policy(forms: Sequence[str]) -> str:
 class SecurityHeaders:
     """Middleware that adds the security headers to every response, including errors."""
 
-    def __init__(self, app: ASGIApp, forms: Sequence[str], https: bool) -> None:
+    def __init__(self, app: ASGIApp, form_origins: Sequence[str], https: bool) -> None:
         self.app = app
-        self._headers = FIXED | {"Content-Security-Policy": policy(forms)}
+        self._headers = STATIC_HEADERS | {"Content-Security-Policy": content_security_policy(form_origins)}
         if https:
             self._headers["Strict-Transport-Security"] = "max-age=31536000; includeSubDomains"
 
@@ -49,14 +49,14 @@ class SecurityHeaders:
         if scope["type"] != "http":
             await self.app(scope, receive, send)
             return
-        kept = scope["path"].startswith("/static/")
+        is_cacheable = scope["path"].startswith("/static/")
 
-        async def sending(message: Message) -> None:
+        async def send_with_headers(message: Message) -> None:
             if message["type"] == "http.response.start":
                 headers = MutableHeaders(scope=message)
                 headers.update(self._headers)
                 # Pages contain personal data, and a browser's cache outlives the session.
-                headers["Cache-Control"] = "public, max-age=3600" if kept else "no-store"
+                headers["Cache-Control"] = "public, max-age=3600" if is_cacheable else "no-store"
             await send(message)
 
-        await self.app(scope, receive, sending)
+        await self.app(scope, receive, send_with_headers)

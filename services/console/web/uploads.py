@@ -8,11 +8,11 @@ from typing import Final
 from starlette.datastructures import Headers
 from starlette.formparsers import MultiPartException, MultiPartParser
 
-from shared.saved.text import text_of
+from shared.saved.text import decode_text
 
-LONGEST: Final = 1024 * 1024
+MAX_TEXT_FORM_BYTES: Final = 1024 * 1024
 """Maximum bytes of a form whose file is read as text."""
-LONGEST_FILE: Final = 16 * 1024 * 1024 + 10_000
+MAX_FILE_FORM_BYTES: Final = 16 * 1024 * 1024 + 10_000
 """Maximum bytes of a form whose file is passed on unchanged."""
 MAX_FIELDS: Final = 20
 
@@ -55,7 +55,7 @@ async def parse_form(
                 fields[name] = value
                 continue
             content = await value.read()
-            fields[name] = await asyncio.to_thread(text_of, content) if decode_files else ""
+            fields[name] = await asyncio.to_thread(decode_text, content) if decode_files else ""
             if value.filename:
                 files[name] = Upload(value.filename.replace("\\", "/").rpartition("/")[2], content)
     finally:

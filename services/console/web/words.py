@@ -12,56 +12,56 @@ from shared.codes import Code, CompletionCode, ConfirmationCode, LmsCode, Messag
 from shared.esr.faults import FileCode, RecordCode
 from shared.service.credentials import VIA_CONSOLE
 
-_KINDS: Final[tuple[type[Code], ...]] = (FileCode, RecordCode, LmsCode, MessageCode, ConfirmationCode, CompletionCode)
-_SHORT: Final = frozenset({"esr", "lms", "url", "vpd"})
+_CODE_TYPES: Final[tuple[type[Code], ...]] = (FileCode, RecordCode, LmsCode, MessageCode, ConfirmationCode, CompletionCode)
+_ACRONYMS: Final = frozenset({"esr", "lms", "url", "vpd"})
 _COMMAND: Final = re.compile(r" \(`esrbridge [^`]+`\)")
 """Matches a command in brackets, which pages omit because they have a button for it."""
-_CODES: Final[dict[str, Code]] = {one.value: one for kind in _KINDS for one in kind}
+_CODES: Final[dict[str, Code]] = {code.value: code for kind in _CODE_TYPES for code in kind}
 
 
-def number(value: int | str) -> str:
+def format_number(value: int | str) -> str:
     """Format 12345 as 12,345. Strings are returned unchanged."""
     return value if isinstance(value, str) else f"{value:,}"
 
 
-def day(value: str | date) -> str:
+def format_date(value: str | date) -> str:
     """Format 2026-03-04 as 4 March 2026."""
-    one = date.fromisoformat(value) if isinstance(value, str) else value
-    return f"{one.day} {one:%B %Y}"
+    parsed = date.fromisoformat(value) if isinstance(value, str) else value
+    return f"{parsed.day} {parsed:%B %Y}"
 
 
-def known_day(value: str) -> str:
+def format_external_date(value: str) -> str:
     """Format a date from another system, or return it unchanged if it is not a valid date."""
     try:
-        return day(value[:10]) if value else "not said"
+        return format_date(value[:10]) if value else "not said"
     except ValueError:
         return value
 
 
-def moment(value: str | datetime | None) -> str:
+def format_timestamp(value: str | datetime | None) -> str:
     """Format a timestamp as 4 March 2026, 6:30am, in UK time."""
     if value is None:
         return "not yet"
-    one = datetime.fromisoformat(value) if isinstance(value, str) else value
-    local = one.astimezone(LONDON)
+    parsed = datetime.fromisoformat(value) if isinstance(value, str) else value
+    local = parsed.astimezone(LONDON)
     clock = f"{local.hour % 12 or 12}:{local:%M}{'am' if local.hour < 12 else 'pm'}"
-    return f"{day(local.date())}, {clock}"
+    return f"{format_date(local.date())}, {clock}"
 
 
-def plain(value: str) -> str:
+def humanise(value: str) -> str:
     """Format dead_lettered as Dead lettered, and lms as LMS."""
-    if value in _SHORT:
+    if value in _ACRONYMS:
         return value.upper()
     text = value.replace("_", " ").replace("-", " ")
     return text[:1].upper() + text[1:]
 
 
-def sentence(value: str) -> str:
+def capitalise_first(value: str) -> str:
     """Capitalise the first letter."""
     return value[:1].upper() + value[1:]
 
 
-MENU: Final = {
+MENU_LABELS: Final = {
     "tonight": "Last night",
     "dead-letters": "Records that failed",
     "guards": "Approvals",
@@ -71,46 +71,46 @@ MENU: Final = {
 """Short menu labels. Other pages are labelled from their URL."""
 
 
-def menu(page: str) -> str:
+def menu_label(page: str) -> str:
     """Return a page's menu label."""
-    return MENU.get(page, plain(page))
+    return MENU_LABELS.get(page, humanise(page))
 
 
-def result(group: str) -> str:
+def result_label(group: str) -> str:
     """Format dead_lettered as Failed."""
-    return sentence(WORDS.get(group, plain(group)))
+    return capitalise_first(WORDS.get(group, humanise(group)))
 
 
-def count(value: int, one: str, many: str = "") -> str:
+def format_count(value: int, singular: str, plural: str = "") -> str:
     """Format a count with its noun: 1 file, 2 files."""
-    return f"{number(value)} {one if value == 1 else many or one + 's'}"
+    return f"{format_number(value)} {singular if value == 1 else plural or singular + 's'}"
 
 
-def meaning(code: str) -> str:
+def code_meaning(code: str) -> str:
     """Return a code's meaning, or an empty string for an unknown code."""
     return _CODES[code].meaning if code in _CODES else ""
 
 
-def advice(code: str) -> str:
+def code_advice(code: str) -> str:
     """Return the advice for a code, or an empty string for an unknown code."""
     return _CODES[code].advice if code in _CODES else ""
 
 
-def of_completion(code: str) -> dict[str, str]:
+def explain_completion_code(code: str) -> dict[str, str]:
     """Return a completion code's meaning and advice, which can differ for files that we sent."""
-    return {name: _COMMAND.sub("", said).replace("`", "") for name, said in answer_words.about(code).items()}
+    return {name: _COMMAND.sub("", text).replace("`", "") for name, text in answer_words.describe_code(code).items()}
 
 
-def coded(service: str, name: str, value: str) -> str:
+def explain_code_field(service: str, name: str, value: str) -> str:
     """Explain a code in a service's row, or return an empty string if the value is not a known code."""
-    if name.rpartition(".")[2] not in CODED or value not in _CODES:
+    if name.rpartition(".")[2] not in CODE_FIELDS or value not in _CODES:
         return ""
-    said = of_completion(value) if service in ("outbound", "confirmations") else {}
-    told = said or {"meaning": meaning(value), "advice": advice(value)}
-    return f"{told['meaning']}. {told['advice']}"
+    completion_help = explain_completion_code(value) if service in ("outbound", "confirmations") else {}
+    explanation = completion_help or {"meaning": code_meaning(value), "advice": code_advice(value)}
+    return f"{explanation['meaning']}. {explanation['advice']}"
 
 
-CODED: Final = frozenset({"code", "withheld_code", "reason"})
+CODE_FIELDS: Final = frozenset({"code", "withheld_code", "reason"})
 """Names of the fields in which services store codes."""
 
 
@@ -122,16 +122,16 @@ def name_actor(entry: Mapping[str, Any]) -> str:
 
 FILTERS: Final[dict[str, Callable[..., Any]]] = {
     "actor": name_actor,
-    "number": number,
-    "day": day,
-    "known_day": known_day,
-    "moment": moment,
-    "plain": plain,
-    "count": count,
-    "menu": menu,
-    "result": result,
-    "sentence": sentence,
-    "meaning": meaning,
-    "advice": advice,
-    "of_completion": of_completion,
+    "number": format_number,
+    "day": format_date,
+    "known_day": format_external_date,
+    "moment": format_timestamp,
+    "plain": humanise,
+    "count": format_count,
+    "menu": menu_label,
+    "result": result_label,
+    "sentence": capitalise_first,
+    "meaning": code_meaning,
+    "advice": code_advice,
+    "of_completion": explain_completion_code,
 }

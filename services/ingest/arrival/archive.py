@@ -20,13 +20,13 @@ from services.ingest.schema import FILES
 from services.ingest.store import is_arrival
 from shared import events
 from shared.config import TrustConfig
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.errors import StorageUnavailableError
 from shared.files import create_private_file
 
-CHUNK: Final = 1024 * 1024
+CHUNK_BYTES: Final = 1024 * 1024
 
-LEFT_BEHIND_SECONDS: Final = 24 * 3600
+STALE_COPY_SECONDS: Final = 24 * 3600
 """Age at which an unfinished copy is certain to be left over from a crash."""
 
 log = structlog.get_logger(__name__)
@@ -46,7 +46,7 @@ class Archive:
         """Return the path of an archived file."""
         return self._folder / vpd / f"{sha256}.dat"
 
-    def keep(self, vpd: str, path: Path) -> tuple[str, os.stat_result] | None:
+    def store_file(self, vpd: str, path: Path) -> tuple[str, os.stat_result] | None:
         """Archive a file. Return its checksum and stat result, or None if it changed while being copied.
 
         Raises OSError if the file cannot be read, and StorageUnavailableError if it cannot be written.
@@ -58,7 +58,7 @@ class Archive:
         if (before.st_size, before.st_mtime_ns) != (stat.st_size, stat.st_mtime_ns):
             temporary.unlink()
             return None
-        with _writing():
+        with _translate_write_errors():
             temporary.replace(self.path(vpd, sha256))
         return sha256, stat
 
@@ -66,15 +66,15 @@ class Archive:
         folder = self._folder / vpd
         temporary = folder / f".{uuid.uuid4().hex}.part"
         digest = hashlib.sha256()
-        with _writing():
+        with _translate_write_errors():
             folder.mkdir(parents=True, exist_ok=True)
             target = create_private_file(temporary)
         try:
-            while chunk := source.read(CHUNK):
+            while chunk := source.read(CHUNK_BYTES):
                 digest.update(chunk)
-                with _writing():
+                with _translate_write_errors():
                     target.write(chunk)
-            with _writing():
+            with _translate_write_errors():
                 target.flush()
                 os.fsync(target.fileno())
                 target.close()
@@ -85,62 +85,62 @@ class Archive:
             raise
         return temporary, digest.hexdigest()
 
-    def clear(self, vpd: str, before: datetime) -> None:
+    def clean_up(self, vpd: str, before: datetime) -> None:
         """Remove unfinished copies, the records of purged files, and confirmations written before a time."""
         folder = self._folder / vpd
         prune_records(folder)
         for part in folder.glob(".*.part"):
-            if time.time() - part.stat().st_mtime > LEFT_BEHIND_SECONDS:
+            if time.time() - part.stat().st_mtime > STALE_COPY_SECONDS:
                 part.unlink(missing_ok=True)
-        for answer in (folder / "answers").glob("*"):
-            if answer.stat().st_mtime < before.timestamp():
-                answer.unlink(missing_ok=True)
+        for confirmation in (folder / "answers").glob("*"):
+            if confirmation.stat().st_mtime < before.timestamp():
+                confirmation.unlink(missing_ok=True)
 
 
 @contextmanager
-def _writing() -> Iterator[None]:
+def _translate_write_errors() -> Iterator[None]:
     try:
         yield
     except OSError as error:
         raise StorageUnavailableError(f"a file cannot be archived: {error.strerror or type(error).__name__}") from error
 
 
-class Purge:
+class ArchivePurger:
     """Removes raw files whose retention has ended, and reports it.
 
     Names, checksums and totals are retained. A file that is still pending is never removed.
     """
 
-    def __init__(self, work: Work, trusts: Sequence[TrustConfig], archive: Archive) -> None:
+    def __init__(self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], archive: Archive) -> None:
         self._work = work
         self._days: Mapping[str, int] = {trust.vpd: trust.archive_days for trust in trusts}
         self._archive = archive
 
-    async def trust(self, vpd: str) -> int:
+    async def purge_trust(self, vpd: str) -> int:
         """Purge a trust's files; return how many were removed."""
         before = self._work.clock.now() - timedelta(days=self._days[vpd])
-        async with self._work.unit() as unit:
-            rows = await _outlived(unit.connection, vpd, before)
+        async with self._work.unit() as uow:
+            rows = await _list_expired(uow.connection, vpd, before)
             for row in rows:
                 await asyncio.to_thread(self._archive.path(vpd, row.sha256).unlink, missing_ok=True)
-                await unit.connection.execute(
+                await uow.connection.execute(
                     update(FILES).where(is_arrival(vpd, row.name, row.sha256)).values(purged_at=self._work.clock.now())
                 )
             if rows:
                 size = sum(row.size for row in rows)
-                said = events.ArchivePurged(vpd=vpd, cause=events.Cause("", "", 0), files=len(rows), size=size)
-                unit.emit(said, before.isoformat())
+                event = events.ArchivePurged(vpd=vpd, cause=events.Cause("", "", 0), files=len(rows), size=size)
+                uow.emit(event, before.isoformat())
                 log.info("archive purged", vpd=vpd, count=len(rows))
-        await asyncio.to_thread(self._archive.clear, vpd, before)
+        await asyncio.to_thread(self._archive.clean_up, vpd, before)
         return len(rows)
 
 
-async def _outlived(connection: AsyncConnection, vpd: str, before: datetime) -> Sequence[Row[*tuple[Any, ...]]]:
-    return (await connection.execute(_OUTLIVED, {"vpd": vpd, "before": before})).all()
+async def _list_expired(connection: AsyncConnection, vpd: str, before: datetime) -> Sequence[Row[*tuple[Any, ...]]]:
+    return (await connection.execute(_EXPIRED, {"vpd": vpd, "before": before})).all()
 
 
 # Files with the same bytes share one copy, which is retained while any of them needs it.
-_OUTLIVED: Final = text(
+_EXPIRED: Final = text(
     "SELECT name, sha256, size FROM ingest.files f WHERE vpd = :vpd AND purged_at IS NULL AND received_at < :before "
     "AND status IN ('complete', 'quarantined', 'refused', 'discarded') AND answered AND NOT EXISTS ("
     "SELECT 1 FROM ingest.files o WHERE o.vpd = f.vpd AND o.sha256 = f.sha256 AND o.purged_at IS NULL "

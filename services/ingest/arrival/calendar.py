@@ -7,12 +7,12 @@ from typing import Final, Literal
 
 from shared.config import WEEKDAYS, FileCalendar
 
-LOOK_BACK: Final = 7
+LOOKBACK_DAYS: Final = 7
 """How far back a missing file is still reported, for example after the bridge was down."""
 
 
 @dataclass(frozen=True, slots=True)
-class Arrival:
+class FeedArrival:
     """A received feed file. ``received`` is naive UK local time."""
 
     name: str
@@ -22,7 +22,7 @@ class Arrival:
 
 
 @dataclass(frozen=True, slots=True)
-class Alarm:
+class CalendarAlarm:
     """An alarm that is reported once. ``subject`` distinguishes alarms of the same kind.
 
     ``name`` and ``number`` identify the early file, or else the last file received.
@@ -36,41 +36,41 @@ class Alarm:
     """Days of silence."""
 
 
-def look(calendar: FileCalendar, arrivals: Sequence[Arrival], since: datetime, now: datetime) -> list[Alarm]:
+def find_alarms(calendar: FileCalendar, arrivals: Sequence[FeedArrival], since: datetime, now: datetime) -> list[CalendarAlarm]:
     """Return every alarm that applies at ``now``, new or not. Times are naive UK local times.
 
     ``since`` is when monitoring began; no file is expected before then.
     """
-    last = max(arrivals, key=lambda one: (one.received, one.number), default=None)
-    return [*_early(calendar, arrivals), *_late(calendar, arrivals, since, now), *_silent(calendar, last, since, now)]
+    last = max(arrivals, key=lambda arrival: (arrival.received, arrival.number), default=None)
+    return [*_early_alarms(calendar, arrivals), *_late_alarms(calendar, arrivals, since, now), *_silence_alarms(calendar, last, since, now)]
 
 
-def _early(calendar: FileCalendar, arrivals: Sequence[Arrival]) -> list[Alarm]:
+def _early_alarms(calendar: FileCalendar, arrivals: Sequence[FeedArrival]) -> list[CalendarAlarm]:
     opens = time.fromisoformat(calendar.earliest)
     return [
-        Alarm("early", one.name, one.name, one.number)
-        for one in arrivals
-        if one.received < datetime.combine(one.day, opens)
+        CalendarAlarm("early", arrival.name, arrival.name, arrival.number)
+        for arrival in arrivals
+        if arrival.received < datetime.combine(arrival.day, opens)
     ]
 
 
-def _late(calendar: FileCalendar, arrivals: Sequence[Arrival], since: datetime, now: datetime) -> list[Alarm]:
-    came = {one.day for one in arrivals}
-    newest = max(arrivals, key=lambda one: one.number, default=None)
+def _late_alarms(calendar: FileCalendar, arrivals: Sequence[FeedArrival], since: datetime, now: datetime) -> list[CalendarAlarm]:
+    received_days = {arrival.day for arrival in arrivals}
+    newest = max(arrivals, key=lambda arrival: arrival.number, default=None)
     alarms = []
-    for back in range(LOOK_BACK, -1, -1):
-        day = now.date() - timedelta(days=back)
+    for days_ago in range(LOOKBACK_DAYS, -1, -1):
+        day = now.date() - timedelta(days=days_ago)
         due = datetime.combine(day, time.fromisoformat(calendar.latest))
         expected = WEEKDAYS[day.weekday()] in calendar.days and since <= due <= now
         # A later day's file ends the alarm: anything missing before it is reported as a gap instead.
-        if expected and day not in came and not (newest and newest.day > day):
-            alarms.append(Alarm("late", day.isoformat(), *((newest.name, newest.number) if newest else ())))
+        if expected and day not in received_days and not (newest and newest.day > day):
+            alarms.append(CalendarAlarm("late", day.isoformat(), *((newest.name, newest.number) if newest else ())))
     return alarms
 
 
-def _silent(calendar: FileCalendar, last: Arrival | None, since: datetime, now: datetime) -> list[Alarm]:
-    heard = max(last.received, since) if last else since
-    days = (now - heard).days
+def _silence_alarms(calendar: FileCalendar, last: FeedArrival | None, since: datetime, now: datetime) -> list[CalendarAlarm]:
+    last_activity = max(last.received, since) if last else since
+    days = (now - last_activity).days
     if days < calendar.silent_after_days:
         return []
-    return [Alarm("silent", heard.isoformat(), last.name if last else "", last.number if last else 0, days)]
+    return [CalendarAlarm("silent", last_activity.isoformat(), last.name if last else "", last.number if last else 0, days)]

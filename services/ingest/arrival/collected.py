@@ -15,16 +15,16 @@ from shared.transport.port import Entry
 
 
 @asynccontextmanager
-async def turn(engine: AsyncEngine, vpd: str, folder: str) -> AsyncIterator[bool]:
+async def try_lock(engine: AsyncEngine, vpd: str, folder: str) -> AsyncIterator[bool]:
     """Try to lock a connection, and yield whether that succeeded. Only the lock holder polls it."""
     async with engine.begin() as connection:
         yield await locks.try_lock_for_transaction(connection, locks.make_collection_key(vpd, folder))
 
 
-async def fresh(connection: AsyncConnection, vpd: str, folder: str, listed: Sequence[Entry]) -> set[Entry]:
+async def filter_new(connection: AsyncConnection, vpd: str, folder: str, listed: Sequence[Entry]) -> set[Entry]:
     """Return the entries never fetched before. A known name with another size or time is a new file."""
     rows = await connection.execute(
-        _FRESH,
+        _NEW_ENTRIES,
         {
             "vpd": vpd,
             "folder": folder,
@@ -36,7 +36,7 @@ async def fresh(connection: AsyncConnection, vpd: str, folder: str, listed: Sequ
     return {Entry(row.name, row.size, row.mtime_ns) for row in rows}
 
 
-async def note(connection: AsyncConnection, vpd: str, folder: str, entry: Entry, sha256: str, moment: datetime) -> None:
+async def record_fetched(connection: AsyncConnection, vpd: str, folder: str, entry: Entry, sha256: str, now: datetime) -> None:
     """Record that a file was fetched completely into the local folder."""
     row = insert(COLLECTED).values(
         vpd=vpd,
@@ -45,12 +45,12 @@ async def note(connection: AsyncConnection, vpd: str, folder: str, entry: Entry,
         size=entry.size,
         mtime_ns=entry.mtime_ns,
         sha256=sha256,
-        collected_at=moment,
+        collected_at=now,
     )
     await connection.execute(row.on_conflict_do_nothing())
 
 
-_FRESH: Final = text(
+_NEW_ENTRIES: Final = text(
     "SELECT l.name, l.size, l.mtime_ns FROM unnest(CAST(:name AS text[]), CAST(:size AS bigint[]), "
     "CAST(:mtime_ns AS bigint[])) AS l(name, size, mtime_ns) WHERE NOT EXISTS (SELECT FROM ingest.collected c "
     "WHERE (c.vpd, c.folder, c.name, c.size, c.mtime_ns) = (:vpd, :folder, l.name, l.size, l.mtime_ns))"

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from datetime import date, datetime, time, timedelta
 from typing import Final
 
-from shared.attention.matters import What
+from shared.attention.matters import IssueKind
 from shared.clock import LONDON
 from shared.config import WEEKDAYS, FileCalendar
 
@@ -21,7 +21,7 @@ class FeedFile:
 
     received_at: datetime
     completed_at: datetime | None
-    at_work: bool
+    in_progress: bool
     dead_lettered: int = 0
 
 
@@ -30,7 +30,7 @@ class FeedDay:
     """The result of one day."""
 
     applied: bool = False
-    issues: dict[What, int] = field(default_factory=dict)
+    issues: dict[IssueKind, int] = field(default_factory=dict)
 
 
 def assess_day(
@@ -41,12 +41,12 @@ def assess_day(
     deadline = max(due, datetime.combine(day, NIGHT_ENDS, LONDON)) + GRACE
     if not files:
         missing = WEEKDAYS[day.weekday()] in calendar.days and watched_since <= due <= now
-        return FeedDay(issues={What.FILE_LATE: 1} if missing else {})
+        return FeedDay(issues={IssueKind.FILE_LATE: 1} if missing else {})
     completed_at = min((file.completed_at for file in files if file.completed_at), default=None)
-    issues = {What.DEAD_LETTERS: failed} if (failed := sum(file.dead_lettered for file in files)) else {}
+    issues = {IssueKind.DEAD_LETTERS: failed} if (failed := sum(file.dead_lettered for file in files)) else {}
     if completed_at and (completed_at <= deadline or watched_since > due):
         return FeedDay(applied=True, issues=issues)
-    if now > deadline or not any(file.at_work for file in files):
+    if now > deadline or not any(file.in_progress for file in files):
         came_late = min(file.received_at for file in files) > deadline and watched_since <= due
-        issues[What.FILE_LATE if came_late else What.FILE_HELD] = 1
+        issues[IssueKind.FILE_LATE if came_late else IssueKind.FILE_HELD] = 1
     return FeedDay(issues=issues)

@@ -11,9 +11,9 @@ from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.arrival.feed_days import FeedFile, assess_day
-from services.ingest.domain import FEED
+from services.ingest.domain import FEED_STREAM
 from services.ingest.schema import FEEDS, FILES
-from services.ingest.store import fates_of
+from services.ingest.store import outcome_counts
 from shared.accounting import Fate
 from shared.clock import LONDON
 from shared.config import TrustConfig
@@ -23,7 +23,7 @@ from shared.esr.specification.layout import SEQUENCE_SPAN
 from shared.service.component import Context
 from shared.service.routing import Vpd, handle
 
-_AT_WORK: Final = frozenset({"received", "checked", "ready", "splitting", "split"})
+_IN_PROGRESS: Final = frozenset({"received", "checked", "ready", "splitting", "split"})
 
 
 def make_feed_days_router(context: Context) -> APIRouter:
@@ -53,14 +53,14 @@ async def list_feed_days(
 ) -> list[dict[str, Any]]:
     """Return the last ``count`` days of each trust, the newest first."""
     vpds = [trust.vpd for trust in trusts]
-    days = [now.astimezone(LONDON).date() - timedelta(days=back) for back in range(count)]
+    days = [now.astimezone(LONDON).date() - timedelta(days=days_ago) for days_ago in range(count)]
     columns = (FILES.c.vpd, FILES.c.number, FILES.c.status, FILES.c.received_at, FILES.c.completed_at, FILES.c.fates)
     recent = FILES.c.number >= _as_number(days[-1]) * SEQUENCE_SPAN
     files: dict[tuple[str, int], list[FeedFile]] = defaultdict(list)
     for row in await connection.execute(
-        select(*columns).where(one_of(FILES.c.vpd, vpds), FILES.c.stream == FEED, recent)
+        select(*columns).where(one_of(FILES.c.vpd, vpds), FILES.c.stream == FEED_STREAM, recent)
     ):
-        file = FeedFile(row.received_at, row.completed_at, row.status in _AT_WORK, fates_of(row)[Fate.DEAD_LETTERED])
+        file = FeedFile(row.received_at, row.completed_at, row.status in _IN_PROGRESS, outcome_counts(row)[Fate.DEAD_LETTERED])
         files[row.vpd, row.number // SEQUENCE_SPAN].append(file)
     feeds = await connection.execute(select(FEEDS).where(one_of(FEEDS.c.vpd, vpds)))
     watched_since = {row.vpd: row.watched_since.replace(tzinfo=LONDON) for row in feeds}

@@ -8,15 +8,15 @@ from typing import Any, Final
 from fastapi import APIRouter, HTTPException, Request
 
 from services.ingest.arrival import versions
-from services.ingest.arrival.keeping import Archived, keep
-from services.ingest.source import Source
+from services.ingest.arrival.keeping import ArchivePathResolver, accept_file
+from services.ingest.source import FileSource
 from services.ingest.store import Arrival
 from shared.contracts import ingest as contract
-from shared.db.unit import Work
-from shared.saved.names import is_passed_over
+from shared.db.unit import UnitOfWorkFactory
+from shared.saved.names import is_ignored_name
 from shared.service.routing import Vpd, handle
 
-LONGEST: Final = 16 * 1024 * 1024
+MAX_UPLOAD_BYTES: Final = 16 * 1024 * 1024
 """Larger files must be put in their inbound folder."""
 
 _BODY: Final[dict[str, Any]] = {
@@ -24,8 +24,8 @@ _BODY: Final[dict[str, Any]] = {
 }
 
 
-def add_handing_in(
-    router: APIRouter, sources: Mapping[tuple[str, str], Source], work: Work, archived: Archived
+def add_upload_route(
+    router: APIRouter, sources: Mapping[tuple[str, str], FileSource], work: UnitOfWorkFactory, archive_path: ArchivePathResolver
 ) -> None:
     """Add the upload route. ``sources`` is keyed by trust and origin."""
 
@@ -36,16 +36,16 @@ def add_handing_in(
         source = sources.get((vpd, origin))
         if source is None:
             raise HTTPException(404, "this bridge does not serve that trust")
-        if is_passed_over(name):
+        if is_ignored_name(name):
             raise HTTPException(422, "files of this name are passed over")
         content = bytearray()
         async for chunk in request.stream():
             content += chunk
-            if len(content) > LONGEST:
-                raise HTTPException(413, f"a file may have {LONGEST} bytes at most; put larger ones into their folder")
+            if len(content) > MAX_UPLOAD_BYTES:
+                raise HTTPException(413, f"a file may have {MAX_UPLOAD_BYTES} bytes at most; put larger ones into their folder")
         digest = sha256(content).hexdigest()
-        found = Arrival(vpd, source.name_of(name), digest, origin, len(content), mtime_ns=time.time_ns())
-        async with work.unit() as unit:
-            arrival = await versions.named(unit.connection, found)
-            await keep(unit, archived, arrival, bytes(content), work.clock.now())
+        candidate = Arrival(vpd, source.canonical_name(name), digest, origin, len(content), mtime_ns=time.time_ns())
+        async with work.unit() as uow:
+            arrival = await versions.assign_name(uow.connection, candidate)
+            await accept_file(uow, archive_path, arrival, bytes(content), work.clock.now())
         return {"vpd": vpd, "name": arrival.name, "sha256": digest}

@@ -11,7 +11,7 @@ from typing import Final
 import msgspec
 
 from services.ingest.store import Arrival
-from shared.files import put_file
+from shared.files import write_atomically
 
 FOLDER: Final = "arrivals"
 
@@ -31,7 +31,7 @@ def name_record(sha256: str, name: str) -> str:
 def write_record(archived_file: Path, arrival: Arrival, received_at: datetime) -> None:
     """Store the record of a file in the archive. Raises StorageUnavailableError."""
     path = archived_file.parent / FOLDER / name_record(arrival.sha256, arrival.name)
-    put_file(path, msgspec.json.encode(ArrivalRecord(arrival, received_at)))
+    write_atomically(path, msgspec.json.encode(ArrivalRecord(arrival, received_at)))
 
 
 def read_record(path: Path) -> ArrivalRecord:

@@ -14,11 +14,11 @@ import structlog
 from sqlalchemy import delete, text, update
 
 from services.ingest.arrival.archive import Archive
-from services.ingest.arrival.door import FOLDERS, shown
+from services.ingest.arrival.door import INBOX_FOLDERS, display_name
 from services.ingest.schema import COLLECTED, FILES, UNANSWERED
-from services.ingest.source import Source
+from services.ingest.source import FileSource
 from services.ingest.store import AnyRow, is_arrival
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.esr.faults import FileCode
 
 JOB: Final = "archive"
@@ -26,10 +26,10 @@ JOB: Final = "archive"
 log = structlog.get_logger(__name__)
 
 
-class Regain:
+class ArchiveRecovery:
     """Ensures that the archive holds every file still to be read."""
 
-    def __init__(self, work: Work, sources: Mapping[tuple[str, str], Source], files: Path, archive: Archive) -> None:
+    def __init__(self, work: UnitOfWorkFactory, sources: Mapping[tuple[str, str], FileSource], files: Path, archive: Archive) -> None:
         self._work = work
         self._sources = sources
         self._files = files
@@ -46,53 +46,53 @@ class Regain:
         async with self._work.reading() as connection:
             rows = (await connection.execute(_NEEDED, {"vpd": sorted({vpd for vpd, _ in self._sources})})).all()
         missing: dict[str, str] = {}
-        found = 0
-        for row in await asyncio.to_thread(self._gone, rows):
-            if mtime_ns := await asyncio.to_thread(self._find, row):
-                found += 1
-                await self._note_found(row, mtime_ns)
+        recovered = 0
+        for row in await asyncio.to_thread(self._filter_missing, rows):
+            if mtime_ns := await asyncio.to_thread(self._recover, row):
+                recovered += 1
+                await self._mark_recovered(row, mtime_ns)
             else:
-                missing[f"{row.vpd}/{_name(row)}"] = FileCode.F019
-                await self._note_missing(row)
+                missing[f"{row.vpd}/{_loggable_name(row)}"] = FileCode.F019
+                await self._mark_missing(row)
         self._missing = missing
-        return found
+        return recovered
 
-    def _gone(self, rows: Sequence[AnyRow]) -> list[AnyRow]:
+    def _filter_missing(self, rows: Sequence[AnyRow]) -> list[AnyRow]:
         return [row for row in rows if not self._archive.path(row.vpd, row.sha256).exists()]
 
-    def _find(self, row: AnyRow) -> int:
+    def _recover(self, row: AnyRow) -> int:
         """Re-archive a file from its inbound folder. Return its modification time, or 0 if it is not there."""
         source = self._sources.get((row.vpd, row.origin))
-        folder = self._files / row.vpd / FOLDERS[row.origin]
+        folder = self._files / row.vpd / INBOX_FOLDERS[row.origin]
         if source is None or not folder.is_dir():
             return 0
         for path in folder.iterdir():
             with suppress(OSError):  # removed or unreadable, so treat it as missing
-                if source.name_of(shown(path)) == row.name and path.stat().st_size == row.size:
-                    kept = self._archive.keep(row.vpd, path)
-                    if kept and kept[0] == row.sha256:
-                        return kept[1].st_mtime_ns
+                if source.canonical_name(display_name(path)) == row.name and path.stat().st_size == row.size:
+                    archived = self._archive.store_file(row.vpd, path)
+                    if archived and archived[0] == row.sha256:
+                        return archived[1].st_mtime_ns
         return 0
 
-    async def _note_found(self, row: AnyRow, mtime_ns: int) -> None:
+    async def _mark_recovered(self, row: AnyRow, mtime_ns: int) -> None:
         """Store the file's modification time, so that the scanner does not treat it as a repeat."""
         values = {"mtime_ns": mtime_ns} | ({"code": "", "reason": ""} if row.code == FileCode.F019 else {})
         async with self._work.engine.begin() as connection:
             await connection.execute(update(FILES).where(is_arrival(row.vpd, row.name, row.sha256)).values(values))
-        log.info("file archived again", vpd=row.vpd, file=_name(row))
+        log.info("file archived again", vpd=row.vpd, file=_loggable_name(row))
 
-    async def _note_missing(self, row: AnyRow) -> None:
+    async def _mark_missing(self, row: AnyRow) -> None:
         """Report the missing file, and allow its connection to fetch it again."""
-        mine = (COLLECTED.c.vpd == row.vpd) & (COLLECTED.c.sha256 == row.sha256)
+        condition = (COLLECTED.c.vpd == row.vpd) & (COLLECTED.c.sha256 == row.sha256)
         async with self._work.engine.begin() as connection:
-            await connection.execute(delete(COLLECTED).where(mine))
+            await connection.execute(delete(COLLECTED).where(condition))
             if not row.code:
-                said = {"code": FileCode.F019, "reason": FileCode.F019.meaning}
-                await connection.execute(update(FILES).where(is_arrival(row.vpd, row.name, row.sha256)).values(said))
-                log.warning("file is missing from the archive", vpd=row.vpd, file=_name(row), code=FileCode.F019)
+                values = {"code": FileCode.F019, "reason": FileCode.F019.meaning}
+                await connection.execute(update(FILES).where(is_arrival(row.vpd, row.name, row.sha256)).values(values))
+                log.warning("file is missing from the archive", vpd=row.vpd, file=_loggable_name(row), code=FileCode.F019)
 
 
-def _name(row: AnyRow) -> str:
+def _loggable_name(row: AnyRow) -> str:
     """Return a name that is safe to log. A name outside the profile could contain personal data."""
     return str(row.name if row.stream else row.sha256[:12])
 

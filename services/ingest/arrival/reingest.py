@@ -20,14 +20,14 @@ from sqlalchemy import select
 from services.ingest import store
 from services.ingest.arrival import records
 from services.ingest.arrival.archive import Archive
-from services.ingest.arrival.door import FOLDERS
+from services.ingest.arrival.door import INBOX_FOLDERS
 from services.ingest.arrival.records import ArrivalRecord
-from services.ingest.lms.batch import as_file, file_name
+from services.ingest.lms.batch import to_csv_bytes, file_name
 from services.ingest.non_staff.batch import COLUMNS
 from services.ingest.schema import FILES
 from services.ingest.store import Arrival
 from shared import events
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.errors import StorageUnavailableError
 from shared.lms.files import FIELDS, WITHDRAWN
 
@@ -39,9 +39,9 @@ INTERVAL_SECONDS: Final = 3600.0
 RETRY_SECONDS: Final = 60.0
 
 _BATCH_HEADERS: Final = {
-    as_file(FIELDS, []): "lms",
-    as_file((*FIELDS, WITHDRAWN), []): "lms",
-    as_file(tuple(COLUMNS), []): "trust",
+    to_csv_bytes(FIELDS, []): "lms",
+    to_csv_bytes((*FIELDS, WITHDRAWN), []): "lms",
+    to_csv_bytes(tuple(COLUMNS), []): "trust",
 }
 """The first line of a batch that came by HTTP, and its origin."""
 
@@ -51,7 +51,7 @@ log = structlog.get_logger(__name__)
 class ArchiveReingester:
     """Compares each trust's archive with the table of files."""
 
-    def __init__(self, work: Work, vpds: Sequence[str], files: Path, archive: Archive) -> None:
+    def __init__(self, work: UnitOfWorkFactory, vpds: Sequence[str], files: Path, archive: Archive) -> None:
         self._work = work
         self._files = files
         self._vpds = vpds
@@ -97,7 +97,7 @@ class ArchiveReingester:
         async with self._work.unit() as unit:
             for record in missing:
                 arrival = record.arrival
-                if await store.add(unit.connection, arrival, record.received_at) == store.NEW:
+                if await store.add_arrival(unit.connection, arrival, record.received_at) == store.NEW:
                     cause = events.Cause("", arrival.name, 0)
                     unit.emit(
                         events.FileReceived(vpd=vpd, cause=cause, status="received"), arrival.name, arrival.sha256
@@ -132,7 +132,7 @@ def _find_missing(folder: Path, inboxes: Path, vpd: str, stored: Collection[Sequ
 
 def _is_in_inbox(arrival: Arrival, folder: Path, inboxes: Path) -> bool:
     """A file from a folder may look like a batch. The scanner takes that one, under its own name."""
-    inbox, archived = inboxes / FOLDERS[arrival.origin], folder / f"{arrival.sha256}.dat"
+    inbox, archived = inboxes / INBOX_FOLDERS[arrival.origin], folder / f"{arrival.sha256}.dat"
     for name in _list_names(inbox, ""):
         with suppress(OSError):
             if filecmp.cmp(inbox / name, archived, shallow=False):

@@ -17,41 +17,41 @@ from services.ingest.schema import FILES
 from services.ingest.store import AnyRow, Arrival
 from shared.esr.faults import FileCode
 
-KEPT: Final = frozenset({"lms", "trust"})
+VERSIONED_ORIGINS: Final = frozenset({"lms", "trust"})
 """Origins whose files are often saved again under the same name."""
 
 _FAILED: Final = frozenset({"quarantined", "refused", "discarded"})
 """Statuses of files that were never applied, so that their name may be reused."""
 
 
-async def named(connection: AsyncConnection, arrival: Arrival) -> Arrival:
+async def assign_name(connection: AsyncConnection, arrival: Arrival) -> Arrival:
     """Return the arrival under its own name, the name of a known version, or the next version's name."""
-    if arrival.origin not in KEPT or arrival.name.startswith(OWN_PREFIXES):
+    if arrival.origin not in VERSIONED_ORIGINS or arrival.name.startswith(OWN_PREFIXES):
         return arrival
-    versions = await _versions(connection, arrival)
-    known = [one for one in versions if one.sha256 == arrival.sha256]
-    if lost := next((one for one in known if one.code == FileCode.F019), None):
-        return _as(arrival, lost.name)
-    if all(one.status in _FAILED and one.name == arrival.name for one in versions):
+    versions = await _load_versions(connection, arrival)
+    known = [version for version in versions if version.sha256 == arrival.sha256]
+    if lost := next((version for version in known if version.code == FileCode.F019), None):
+        return _with_name(arrival, lost.name)
+    if all(version.status in _FAILED and version.name == arrival.name for version in versions):
         return arrival
     if known and known[0].name == versions[0].name and known[0].code != FileCode.F014:  # as earlier releases refused
-        return _as(arrival, known[0].name)
-    return _as(arrival, await _free(connection, arrival, len({one.name for one in versions}) + 1))
+        return _with_name(arrival, known[0].name)
+    return _with_name(arrival, await _next_free_name(connection, arrival, len({version.name for version in versions}) + 1))
 
 
-def _as(arrival: Arrival, name: str) -> Arrival:
+def _with_name(arrival: Arrival, name: str) -> Arrival:
     return arrival if name == arrival.name else replace(arrival, name=name, found_as=arrival.name)
 
 
-async def _versions(connection: AsyncConnection, arrival: Arrival) -> Sequence[AnyRow]:
+async def _load_versions(connection: AsyncConnection, arrival: Arrival) -> Sequence[AnyRow]:
     """Return the versions of a name, newest first, with failed files after admitted ones."""
-    mine = or_(FILES.c.name == arrival.name, FILES.c.found_as == arrival.name)
+    condition = or_(FILES.c.name == arrival.name, FILES.c.found_as == arrival.name)
     query = select(FILES.c.name, FILES.c.sha256, FILES.c.status, FILES.c.code)
-    rows = (await connection.execute(query.where(FILES.c.vpd == arrival.vpd, mine))).all()
+    rows = (await connection.execute(query.where(FILES.c.vpd == arrival.vpd, condition))).all()
     return sorted(rows, key=lambda row: (len(row.name), row.name, row.status not in _FAILED), reverse=True)
 
 
-async def _free(connection: AsyncConnection, arrival: Arrival, number: int) -> str:
+async def _next_free_name(connection: AsyncConnection, arrival: Arrival, number: int) -> str:
     """Return the next unused name, numbered as a browser numbers downloads."""
     path = PurePath(arrival.name)
     while True:

@@ -12,53 +12,53 @@ from typing import Any, Final
 from sqlalchemy import delete, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.domain import Absence, File
+from services.ingest.domain import AbsenceCount, StreamFile
 from services.ingest.schema import MENTIONS, ROSTER
-from services.ingest.source import Mention
+from services.ingest.source import PersonMention
 from shared.db.bulk import build_bulk_insert
 
-CHUNK: Final = 5_000
+CHUNK_SIZE: Final = 5_000
 
 
-async def note(connection: AsyncConnection, vpd: str, sha256: str, mentions: Iterable[Mention]) -> None:
+async def record_mentions(connection: AsyncConnection, vpd: str, sha256: str, mentions: Iterable[PersonMention]) -> None:
     """Record the people in a feed file. A person's last mention wins."""
-    await forget(connection, vpd, sha256)
-    rest = iter(mentions)
-    while chunk := await asyncio.to_thread(_next, rest):
-        last = {one.person_id: one.gone for one in chunk}
+    await delete_mentions(connection, vpd, sha256)
+    remaining = iter(mentions)
+    while chunk := await asyncio.to_thread(_next_chunk, remaining):
+        last = {mention.person_id: mention.deleted for mention in chunk}
         people = sorted(last)
         await connection.execute(
-            _NOTE, {"vpd": vpd, "sha256": sha256, "person_id": people, "gone": [last[one] for one in people]}
+            _UPSERT_MENTIONS, {"vpd": vpd, "sha256": sha256, "person_id": people, "gone": [last[person_id] for person_id in people]}
         )
 
 
-def _next(rest: Iterator[Mention]) -> list[Mention]:
-    return list(itertools.islice(rest, CHUNK))
+def _next_chunk(remaining: Iterator[PersonMention]) -> list[PersonMention]:
+    return list(itertools.islice(remaining, CHUNK_SIZE))
 
 
-async def absence(connection: AsyncConnection, vpd: str, sha256: str) -> Absence:
+async def count_absent(connection: AsyncConnection, vpd: str, sha256: str) -> AbsenceCount:
     """Count the stored people that a full file omits."""
     row = (await connection.execute(_ABSENCE, {"vpd": vpd, "sha256": sha256})).one()
-    return Absence(row.absent, row.held)
+    return AbsenceCount(row.absent, row.held)
 
 
-async def let_in(connection: AsyncConnection, vpd: str, file: File) -> int:
+async def merge_file(connection: AsyncConnection, vpd: str, file: StreamFile) -> int:
     """Merge an admitted file into the roster. Return the number of people newly omitted by a full file."""
-    names: dict[str, Any] = {"vpd": vpd, "sha256": file.sha256, "file": file.name, "number": file.number}
-    await connection.execute(_MERGE, names)
+    params: dict[str, Any] = {"vpd": vpd, "sha256": file.sha256, "file": file.name, "number": file.number}
+    await connection.execute(_MERGE, params)
     await connection.execute(_REMOVE, {"vpd": vpd, "sha256": file.sha256})
-    await forget(connection, vpd, file.sha256)
+    await delete_mentions(connection, vpd, file.sha256)
     if file.mode != "full":
         return 0
-    return (await connection.execute(_LEFT_OUT, {"vpd": vpd, "file": file.name, "number": file.number})).rowcount
+    return (await connection.execute(_MARK_ABSENT, {"vpd": vpd, "file": file.name, "number": file.number})).rowcount
 
 
-async def forget(connection: AsyncConnection, vpd: str, sha256: str) -> None:
+async def delete_mentions(connection: AsyncConnection, vpd: str, sha256: str) -> None:
     """Delete the mentions of a file that has been admitted or never will be."""
     await connection.execute(delete(MENTIONS).where(MENTIONS.c.vpd == vpd, MENTIONS.c.sha256 == sha256))
 
 
-async def absentees(connection: AsyncConnection, vpd: str) -> list[dict[str, str]]:
+async def list_absent(connection: AsyncConnection, vpd: str) -> list[dict[str, str]]:
     """Return the people whom a full file left out and no later file has brought back."""
     query = select(ROSTER).where(ROSTER.c.vpd == vpd, ROSTER.c.absent_from != "").order_by(ROSTER.c.person_id)
     return [
@@ -67,7 +67,7 @@ async def absentees(connection: AsyncConnection, vpd: str) -> list[dict[str, str
     ]
 
 
-_NOTE: Final = build_bulk_insert(MENTIONS, ("person_id", "gone"), scalars=("vpd", "sha256"), on_conflict="update")
+_UPSERT_MENTIONS: Final = build_bulk_insert(MENTIONS, ("person_id", "gone"), scalars=("vpd", "sha256"), on_conflict="update")
 
 # Mentions are short-lived, so the planner may think the table is empty or small. These statements force a lookup by the
 # full key.
@@ -90,6 +90,6 @@ _REMOVE: Final = text(
     "SELECT person_id FROM ingest.mentions WHERE vpd = :vpd AND sha256 = :sha256 AND gone))"
 )
 
-_LEFT_OUT: Final = text(
+_MARK_ABSENT: Final = text(
     "UPDATE ingest.roster SET absent_from = :file WHERE vpd = :vpd AND file_no < :number AND absent_from = ''"
 )

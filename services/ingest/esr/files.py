@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from pathlib import Path
 
-from services.ingest.esr.people import people_of
-from services.ingest.source import Checked, Line, Mention, Place
+from services.ingest.esr.people import read_person_mentions
+from services.ingest.source import FileCheckResult, SourceLine, PersonMention, FileOffset
 from shared.accounting import Fate
 from shared.errors import FileRefusedError
 from shared.esr.profile import Profile
@@ -13,7 +13,7 @@ from shared.esr.structure import check_structure
 from shared.messaging.topology import RECORDS
 
 
-class EsrFiles:
+class EsrFileSource:
     """Reads the kinds of file that travel from ESR to us."""
 
     exchange = RECORDS
@@ -21,60 +21,60 @@ class EsrFiles:
     def __init__(self, profile: Profile) -> None:
         self._profile = profile
 
-    def name_of(self, name: str) -> str:
+    def canonical_name(self, name: str) -> str:
         """Return the name as the profile spells it."""
         try:
             return self._profile.parse_file_name(name).name
         except FileRefusedError:
             return name
 
-    def identify(self, name: str) -> Checked:
+    def identify(self, name: str) -> FileCheckResult:
         """Return the kind and the number that the name gives, if it follows the profile."""
         try:
             parsed = self._profile.parse_file_name(name)
         except FileRefusedError:
-            return Checked("", "", "", 0, 0, 0)
+            return FileCheckResult("", "", "", 0, 0, 0)
         kind = self._profile.kinds[parsed.kind]
-        return Checked(kind.counter, kind.code, kind.mode, parsed.number, parsed.seq, 0)
+        return FileCheckResult(kind.counter, kind.code, kind.mode, parsed.number, parsed.seq, 0)
 
-    def check(self, path: Path, name: str, vpd: str) -> Checked:
+    def check(self, path: Path, name: str, vpd: str) -> FileCheckResult:
         """Check the structure of the whole file."""
-        found = check_structure(path, self._profile, name=name, vpd=vpd, flow="esr_to_lms")
-        if found.name is None or found.kind is None:
-            return Checked("", "", "", 0, 0, 0, found.faults)
-        return Checked(
-            stream=found.kind.counter,
-            kind=found.kind.code,
-            mode=found.kind.mode,
-            number=found.name.number,
-            seq=found.name.seq,
-            records=found.data_records,
-            faults=found.faults,
-            previous_run=found.header.previous_run if found.header else None,
-            current_run=found.header.current_run if found.header else None,
+        result = check_structure(path, self._profile, name=name, vpd=vpd, flow="esr_to_lms")
+        if result.name is None or result.kind is None:
+            return FileCheckResult("", "", "", 0, 0, 0, result.faults)
+        return FileCheckResult(
+            stream=result.kind.counter,
+            kind=result.kind.code,
+            mode=result.kind.mode,
+            number=result.name.number,
+            seq=result.name.seq,
+            records=result.data_records,
+            faults=result.faults,
+            previous_run=result.header.previous_run if result.header else None,
+            current_run=result.header.current_run if result.header else None,
         )
 
-    def people(self, path: Path, name: str) -> Iterator[Mention]:
+    def read_people(self, path: Path, name: str) -> Iterator[PersonMention]:
         """Yield the people of whom the person records speak; a file of another kind has none."""
         del name
-        return people_of(path, self._profile)
+        return read_person_mentions(path, self._profile)
 
-    def lines(self, path: Path, name: str, start: Place) -> Iterator[Line]:
+    def read_records(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
         """Yield data records; warnings are not faults."""
         after = Position(start.offset, start.line, start.position)
         for record in read_records(path, self._profile, start=after, name=name):
-            yield Line(
+            yield SourceLine(
                 line=record.line,
                 type=record.routing,
                 fields=record.fields,
-                after=Place(record.end_offset, record.end_line, record.position),
+                after=FileOffset(record.end_offset, record.end_line, record.position),
                 faults=record.faults and tuple(fault for fault in record.faults if not fault.warning),
-                ignored=_ignored(record),
+                ignored=_ignored_outcome(record),
                 warned=bool(record.faults) and any(fault.warning for fault in record.faults),
             )
 
 
-def _ignored(record: Record) -> Fate | None:
+def _ignored_outcome(record: Record) -> Fate | None:
     """Return the outcome of a record that is skipped, or None if it is sent."""
     if record.ignored:
         return Fate.IGNORED_UNKNOWN_TYPE if record.faults else Fate.IGNORED_LIST_OF_VALUES

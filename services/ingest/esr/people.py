@@ -3,18 +3,18 @@
 from collections.abc import Iterator
 from pathlib import Path
 
-from services.ingest.source import Mention
+from services.ingest.source import PersonMention
 from shared.esr.lines import READ_BYTES, read_lines
 from shared.esr.profile import Profile
 
 _ACTIONS = {"person.upsert": False, "person.delete": True}
 
 
-def people_of(path: Path, profile: Profile) -> Iterator[Mention]:
+def read_person_mentions(path: Path, profile: Profile) -> Iterator[PersonMention]:
     """Yield the person ID of each person record, in file order; blank ones are left out (R101 reports them)."""
     delimiter = profile.delimiter.encode("ascii")
-    wanted = {
-        code.encode("ascii"): (_ACTIONS[routing], _place_of_id(profile, code))
+    record_types = {
+        code.encode("ascii"): (_ACTIONS[routing], _id_column_index(profile, code))
         for code, routing in profile.routing.items()
         if routing in _ACTIONS
     }
@@ -22,16 +22,16 @@ def people_of(path: Path, profile: Profile) -> Iterator[Mention]:
         for body, _ in read_lines(file):
             if body is None:
                 continue
-            found = wanted.get(body.partition(delimiter)[0])
-            if found is None:
+            record_type = record_types.get(body.partition(delimiter)[0])
+            if record_type is None:
                 continue
-            gone, place = found
-            parts = body.split(delimiter, place + 1)
-            person_id = parts[place].decode(profile.encoding, "replace").replace("\0", "") if place < len(parts) else ""
+            deleted, index = record_type
+            parts = body.split(delimiter, index + 1)
+            person_id = parts[index].decode(profile.encoding, "replace").replace("\0", "") if index < len(parts) else ""
             if person_id.strip():
-                yield Mention(person_id, gone)
+                yield PersonMention(person_id, deleted)
 
 
-def _place_of_id(profile: Profile, code: str) -> int:
+def _id_column_index(profile: Profile, code: str) -> int:
     layout = profile.records[code]
     return [column.name for column in layout.columns].index(layout.key[0])

@@ -11,25 +11,25 @@ from fastapi.responses import JSONResponse, Response
 from sqlalchemy import insert, select
 
 from services.ingest import store
-from services.ingest.arrival.keeping import Archived, keep
-from services.ingest.lms.batch import MOST, Batch, BatchFault, TooManyError, file_name, read_batch
-from services.ingest.lms.versions import version_of
+from services.ingest.arrival.keeping import ArchivePathResolver, accept_file
+from services.ingest.lms.batch import MAX_BATCH_RECORDS, Batch, BatchFault, BatchTooLargeError, file_name, read_batch
+from services.ingest.lms.versions import resolve_version
 from services.ingest.schema import ACTIONS, FILES
 from services.ingest.store import Arrival
 from services.ingest.towards_esr import store as answers_store
 from shared.accounting import Fate, LineFate
 from shared.config import BridgeConfig
 from shared.contracts import ingest as contract
-from shared.db.engine import Reader
-from shared.db.ledger import Ledger
-from shared.db.unit import Work
+from shared.db.engine import TrustReader
+from shared.db.ledger import OutcomeLedger
+from shared.db.unit import UnitOfWorkFactory
 from shared.json_types import Json
-from shared.lms.files import FIELDS, MANDATORY, WITHDRAWN, non_staff_profile, own_profile, read_completions
+from shared.lms.files import FIELDS, MANDATORY, WITHDRAWN, non_staff_profile, native_profile, read_completions
 from shared.service.component import Context
 from shared.service.credentials import get_credential
 from shared.service.routing import Vpd, handle
 
-LONGEST_BODY: Final = 10 * 1024 * 1024
+MAX_BODY_BYTES: Final = 10 * 1024 * 1024
 """The size limit of a request body."""
 
 Receipt = Annotated[str, Path(pattern=r"^[0-9a-f]{32}$")]
@@ -47,7 +47,7 @@ _BODY: Final[dict[str, Any]] = {
                         "completions": {
                             "type": "array",
                             "minItems": 1,
-                            "maxItems": MOST,
+                            "maxItems": MAX_BATCH_RECORDS,
                             "items": {
                                 "type": "object",
                                 "required": [name for name in MANDATORY if name != "user_idnumber"],
@@ -69,63 +69,63 @@ BATCH_ERRORS: Final = {
 log = structlog.get_logger(__name__)
 
 
-def add_completion_routes(router: APIRouter, context: Context, archived: Archived) -> None:
+def add_completion_routes(router: APIRouter, context: Context, archive_path: ArchivePathResolver) -> None:
     """Add the routes for completions by HTTP to those of one trust."""
-    _add_door(router, context.config, context.work, archived)
-    _add_receipts(router, context.reader, context.work.ledger, archived)
+    _add_batch_route(router, context.config, context.work, archive_path)
+    _add_receipts(router, context.reader, context.work.ledger, archive_path)
 
 
-def _add_door(router: APIRouter, config: BridgeConfig, work: Work, archived: Archived) -> None:
+def _add_batch_route(router: APIRouter, config: BridgeConfig, work: UnitOfWorkFactory, archive_path: ArchivePathResolver) -> None:
     @handle(router, contract.SEND_COMPLETIONS, raw_body=True, openapi_extra=_BODY, responses=BATCH_ERRORS)
     async def accept_completions(vpd: Vpd, request: Request, response: Response) -> Json | Response:
         """Accept a batch of completions, all or none. Sending it again returns the same receipt and changes nothing."""
         if config.trust(vpd) is None:
             raise HTTPException(404, "this bridge does not serve that trust")
         try:
-            batch = read_batch(vpd, await body_of(request), work.clock.today())
-        except TooManyError:
-            raise HTTPException(413, f"a request may have {MOST} completions at most") from None
-        return await answer(work, archived, vpd, "lms", batch, response)
+            batch = read_batch(vpd, await read_body(request), work.clock.today())
+        except BatchTooLargeError:
+            raise HTTPException(413, f"a request may have {MAX_BATCH_RECORDS} completions at most") from None
+        return await respond_to_batch(work, archive_path, vpd, "lms", batch, response)
 
 
-async def answer(
-    work: Work, archived: Archived, vpd: str, origin: str, batch: Batch | list[BatchFault], response: Response
+async def respond_to_batch(
+    work: UnitOfWorkFactory, archive_path: ArchivePathResolver, vpd: str, origin: str, batch: Batch | list[BatchFault], response: Response
 ) -> Json | Response:
     """Store a valid batch and return its receipt, or return its validation errors."""
     if not isinstance(batch, Batch):
-        said = {"detail": "nothing was taken; every fault is listed", "faults": msgspec.to_builtins(batch)}
-        return JSONResponse(said, 422)
-    batch = await _keep(work, archived, vpd, origin, batch)
+        error_body = {"detail": "nothing was taken; every fault is listed", "faults": msgspec.to_builtins(batch)}
+        return JSONResponse(error_body, 422)
+    batch = await _store_batch(work, archive_path, vpd, origin, batch)
     log.info("batch accepted", vpd=vpd, file=batch.name, records=batch.records, credential=get_credential())
     url = f"/v1/trusts/{vpd}/receipts/{batch.receipt}"
     response.headers["Location"] = url
     return {"receipt": batch.receipt, "records": batch.records, "status_url": url}
 
 
-async def body_of(request: Request) -> bytes:
+async def read_body(request: Request) -> bytes:
     """Read the body up to the size limit, whatever length it declares."""
     body = bytearray()
     async for chunk in request.stream():
         body += chunk
-        if len(body) > LONGEST_BODY:
-            raise HTTPException(413, f"a request may have {LONGEST_BODY} bytes at most")
+        if len(body) > MAX_BODY_BYTES:
+            raise HTTPException(413, f"a request may have {MAX_BODY_BYTES} bytes at most")
     return bytes(body)
 
 
-async def _keep(work: Work, archived: Archived, vpd: str, origin: str, batch: Batch) -> Batch:
+async def _store_batch(work: UnitOfWorkFactory, archive_path: ArchivePathResolver, vpd: str, origin: str, batch: Batch) -> Batch:
     """Store the batch's file and return the batch as stored. Idempotent, so a sender can safely retry."""
     now = work.clock.now()
-    async with work.unit() as unit:
-        batch = await version_of(unit.connection, archived, vpd, origin, batch)
+    async with work.unit() as uow:
+        batch = await resolve_version(uow.connection, archive_path, vpd, origin, batch)
         # No modification time: a repeated batch is a retry, not another file with the same name.
         arrival = Arrival(vpd, batch.name, batch.sha256, origin, len(batch.content), mtime_ns=0)
-        await keep(unit, archived, arrival, batch.content, now)
+        await accept_file(uow, archive_path, arrival, batch.content, now)
         action = {"vpd": vpd, "file": batch.name, "sha256": batch.sha256, "at": now, "action": "send", "why": ""}
-        await unit.connection.execute(insert(ACTIONS).values(action | {"who": get_credential()}))
+        await uow.connection.execute(insert(ACTIONS).values(action | {"who": get_credential()}))
     return batch
 
 
-def _add_receipts(router: APIRouter, reader: Reader, ledger: Ledger, archived: Archived) -> None:
+def _add_receipts(router: APIRouter, reader: TrustReader, ledger: OutcomeLedger, archive_path: ArchivePathResolver) -> None:
 
     @handle(router, contract.GET_RECEIPT)
     async def get_receipt(vpd: Vpd, receipt: Receipt, query: contract.ReceiptQuery) -> Json:
@@ -139,34 +139,34 @@ def _add_receipts(router: APIRouter, reader: Reader, ledger: Ledger, archived: A
             row = (await connection.execute(statement)).first()
             if row is None:
                 raise HTTPException(404, "no such receipt for this trust")
-            blocks = await ledger.blocks(connection, (vpd, name))
-            codes = await answers_store.codes(connection, vpd, name)
-        path = archived(vpd, row.sha256)
-        gone = row.purged_at is not None or not path.exists()  # its retention has ended, or the archive was lost
-        held = [] if gone else await asyncio.to_thread(_references, path, vpd, row.origin)
-        fates = {one.line: one for block in blocks for one in block.lines()}
-        page = held[offset : offset + limit]
+            blocks = await ledger.list_blocks(connection, (vpd, name))
+            codes = await answers_store.load_error_codes(connection, vpd, name)
+        path = archive_path(vpd, row.sha256)
+        purged = row.purged_at is not None or not path.exists()  # its retention has ended, or the archive was lost
+        references = [] if purged else await asyncio.to_thread(_read_references, path, vpd, row.origin)
+        fates = {entry.line: entry for block in blocks for entry in block.lines()}
+        page = references[offset : offset + limit]
         file = store.describe(row)
         return {
             "receipt": receipt,
             **{key: file[key] for key in ("status", "code", "reason", "accounted", "reasons", "adds_up")},
-            "records": len(held) or row.records,
-            "purged": gone,
+            "records": len(references) or row.records,
+            "purged": purged,
             ("completions" if row.origin == "lms" else "people"): [
-                {"reference": reference} | _told(line, fates.get(line), codes) for reference, line in page
+                {"reference": reference} | _describe_line(line, fates.get(line), codes) for reference, line in page
             ],
-            "next_offset": offset + limit if offset + limit < len(held) else None,
+            "next_offset": offset + limit if offset + limit < len(references) else None,
         }
 
 
-def _references(path: FilePath, vpd: str, origin: str) -> list[tuple[str, int]]:
+def _read_references(path: FilePath, vpd: str, origin: str) -> list[tuple[str, int]]:
     """Return the references of a batch, each with its line."""
-    profile = own_profile() if origin == "lms" else non_staff_profile()
-    return [(one.fields["reference"], one.line) for one in read_completions(path, profile, vpd)]
+    profile = native_profile() if origin == "lms" else non_staff_profile()
+    return [(record.fields["reference"], record.line) for record in read_completions(path, profile, vpd)]
 
 
-def _told(line: int, said: LineFate | None, codes: dict[int, str]) -> dict[str, Any]:
+def _describe_line(line: int, outcome: LineFate | None, codes: dict[int, str]) -> dict[str, Any]:
     """Describe one line's outcome, with the error code if it was dead-lettered and the code is known."""
-    fate = said.fate if said else Fate.PENDING
-    told = {"line": line, "fate": fate.group, "rule": fate.name.lower(), "reason": fate.reason}
-    return told | ({"code": codes[line]} if fate is Fate.DEAD_LETTERED and line in codes else {})
+    fate = outcome.fate if outcome else Fate.PENDING
+    result = {"line": line, "fate": fate.group, "rule": fate.name.lower(), "reason": fate.reason}
+    return result | ({"code": codes[line]} if fate is Fate.DEAD_LETTERED and line in codes else {})

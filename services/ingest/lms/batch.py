@@ -10,17 +10,17 @@ from typing import Any, Final
 
 import msgspec
 
-from services.ingest.domain import BY_REQUEST
+from services.ingest.domain import HTTP_BATCH_PREFIX
 from shared.codes import LmsCode
-from shared.lms.files import FIELDS, WITHDRAWN, LmsProfile, Reading, own_profile
+from shared.lms.files import FIELDS, WITHDRAWN, LmsProfile, RowParser, native_profile
 from shared.saved.days import MonthFirstDetector
-from shared.saved.text import MARKS, text_of
+from shared.saved.text import BYTE_ORDER_MARKS, decode_text
 
-MOST: Final = 5000
+MAX_BATCH_RECORDS: Final = 5000
 """The most records allowed in one batch."""
 
-_LONGEST_NAME_SHOWN: Final = 64
-_NAMES: Final = frozenset({*FIELDS, WITHDRAWN, "person_id"})
+_MAX_FIELD_NAME_CHARS: Final = 64
+_FIELD_NAMES: Final = frozenset({*FIELDS, WITHDRAWN, "person_id"})
 
 
 class BatchFault(msgspec.Struct, frozen=True):
@@ -32,7 +32,7 @@ class BatchFault(msgspec.Struct, frozen=True):
     text: str
 
 
-class TooManyError(ValueError):
+class BatchTooLargeError(ValueError):
     """The batch has more completions than one request may have."""
 
 
@@ -61,7 +61,7 @@ class Batch:
 
 def file_name(receipt: str) -> str:
     """Return the file name for a receipt; see ``file_names.COMPLETIONS_NAME``."""
-    return f"{BY_REQUEST}{receipt}.csv"
+    return f"{HTTP_BATCH_PREFIX}{receipt}.csv"
 
 
 def read_batch(vpd: str, body: bytes, today: date | None = None) -> Batch | list[BatchFault]:
@@ -70,20 +70,20 @@ def read_batch(vpd: str, body: bytes, today: date | None = None) -> Batch | list
     A duplicate completion counts once. Keys other than ``completions`` are ignored, because a webhook's envelope may
     add some.
     """
-    items = items_of(body, "completions")
+    items = parse_items(body, "completions")
     if items is None:
         return [BatchFault(None, "completions", LmsCode.L005, LmsCode.L005.meaning)]
-    reading = Reading(own_profile(), vpd, today)
-    faults = check_date_order(items, own_profile())
+    parser = RowParser(native_profile(), vpd, today)
+    faults = check_date_order(items, native_profile())
     seen: dict[str, tuple[int, dict[str, str]]] = {}
     for index, item in enumerate(items):
-        fields, wrong = _read_item(reading, vpd, index, item)
-        faults += wrong
-        first, said = seen.setdefault(fields.get("reference", ""), (index, fields))
-        if "reference" in fields and said != fields:
+        fields, errors = _read_item(parser, vpd, index, item)
+        faults += errors
+        first, first_fields = seen.setdefault(fields.get("reference", ""), (index, fields))
+        if "reference" in fields and first_fields != fields:
             text = f"reference: {LmsCode.L106.meaning}; see number {first} too"
             faults.append(BatchFault(index, "reference", LmsCode.L106, text))
-    return faults or Batch(len(seen), _as_completions([fields for _, fields in seen.values()]))
+    return faults or Batch(len(seen), _completions_csv([fields for _, fields in seen.values()]))
 
 
 def check_date_order(items: Sequence[object], profile: LmsProfile) -> list[BatchFault]:
@@ -94,54 +94,54 @@ def check_date_order(items: Sequence[object], profile: LmsProfile) -> list[Batch
         for header in headers:
             if isinstance(item, Mapping) and isinstance(value := item.get(header), str):
                 order.add(value, (index, header))
-    if order.place is None:
+    if order.location is None:
         return []
-    index, header = order.place
+    index, header = order.location
     return [BatchFault(index, header, LmsCode.L009, f"{header}: {LmsCode.L009.meaning}")]
 
 
-def _as_completions(items: Sequence[Mapping[str, str]]) -> bytes:
+def _completions_csv(items: Sequence[Mapping[str, str]]) -> bytes:
     """Return completions as CSV. The withdrawn column is omitted if unused, so older batches keep their bytes."""
-    says = any(WITHDRAWN in fields for fields in items)
-    return as_file((*FIELDS, WITHDRAWN) if says else FIELDS, items)
+    has_withdrawals = any(WITHDRAWN in fields for fields in items)
+    return to_csv_bytes((*FIELDS, WITHDRAWN) if has_withdrawals else FIELDS, items)
 
 
-def items_of(body: bytes, name: str) -> list[Any] | None:
+def parse_items(body: bytes, name: str) -> list[Any] | None:
     """Return the list called ``name`` in a JSON object, or None. Raises BatchTooLargeError."""
     try:
-        said = msgspec.json.decode(text_of(body) if body.startswith(tuple(MARKS)) else body)
+        document = msgspec.json.decode(decode_text(body) if body.startswith(tuple(BYTE_ORDER_MARKS)) else body)
     except (ValueError, RecursionError):
         return None
-    items = said.get(name) if isinstance(said, dict) else None
+    items = document.get(name) if isinstance(document, dict) else None
     if not isinstance(items, list) or not items:
         return None
-    if len(items) > MOST:
-        raise TooManyError
+    if len(items) > MAX_BATCH_RECORDS:
+        raise BatchTooLargeError
     return items
 
 
-def _read_item(reading: Reading, vpd: str, index: int, item: object) -> tuple[dict[str, str], list[BatchFault]]:
+def _read_item(parser: RowParser, vpd: str, index: int, item: object) -> tuple[dict[str, str], list[BatchFault]]:
     if not isinstance(item, Mapping):
         return {}, [BatchFault(index, "", LmsCode.L105, "a completion is an object with a text for each field")]
     faults = [
-        BatchFault(index, name[:_LONGEST_NAME_SHOWN], LmsCode.L105, "this field is not known, or is not text")
+        BatchFault(index, name[:_MAX_FIELD_NAME_CHARS], LmsCode.L105, "this field is not known, or is not text")
         for name, value in item.items()
-        if value is not None and (name not in _NAMES or not isinstance(value, str))
+        if value is not None and (name not in _FIELD_NAMES or not isinstance(value, str))
     ]
-    values = {name: value for name, value in item.items() if name in _NAMES and isinstance(value, str)}
+    values = {name: value for name, value in item.items() if name in _FIELD_NAMES and isinstance(value, str)}
     person_id = values.pop("person_id", "").strip()
     if person_id and values.get("user_idnumber", "").strip():
         text = "give one of user_idnumber and person_id, not both"
         faults.append(BatchFault(index, "person_id", LmsCode.L105, text))
     elif person_id:
         values["user_idnumber"] = f"{vpd}-{person_id}"
-    fields, wrong = reading.take(values)
-    told = {"user_idnumber" if fault.field == "person_id" else fault.field for fault in faults}
-    faults += [BatchFault(index, one.field, one.code, one.text) for one in wrong if one.field not in told]
+    fields, errors = parser.parse(values)
+    reported = {"user_idnumber" if fault.field == "person_id" else fault.field for fault in faults}
+    faults += [BatchFault(index, error.field, error.code, error.text) for error in errors if error.field not in reported]
     return fields, faults
 
 
-def as_file(columns: Sequence[str], items: Sequence[Mapping[str, str]]) -> bytes:
+def to_csv_bytes(columns: Sequence[str], items: Sequence[Mapping[str, str]]) -> bytes:
     """Return rows as CSV in the bridge's format. Equal rows always give equal bytes."""
     text = io.StringIO(newline="")
     rows = csv.writer(text)

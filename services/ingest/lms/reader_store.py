@@ -8,16 +8,16 @@ import structlog
 from sqlalchemy import select
 from sqlalchemy.dialects.postgresql import insert
 
-from services.ingest.arrival.keeping import Archived, keep
+from services.ingest.arrival.keeping import ArchivePathResolver, accept_file
 from services.ingest.lms import file_names, report_store
-from services.ingest.lms.batch import as_file
+from services.ingest.lms.batch import to_csv_bytes
 from services.ingest.lms.certification_list import publish_if_changed
 from services.ingest.schema import TOTARA_READS
 from services.ingest.store import Arrival
-from shared.db.unit import Unit, Work
+from shared.db.unit import UnitOfWork, UnitOfWorkFactory
 from shared.lms.files import FIELDS, HISTORY
 from shared.lms.product import Feed
-from shared.lms.reader_port import Changes, ReadCompletion, ReadSoFar, ReadStatus, Row
+from shared.lms.reader_port import Changes, ReadCompletion, ReportProgress, ReadStatus, ReportRow
 
 STATUS_COLUMNS: Final = (
     "user_idnumber", "certification_idnumber", "status", "completed_at", "expires_on", "window_opens_on", "read",
@@ -30,9 +30,9 @@ log = structlog.get_logger(__name__)
 class DatabaseReaderStore:
     """Implements ``ReaderStore`` for one poll. The tables serve every product, whatever their names say."""
 
-    def __init__(self, work: Work, archived: Archived, vpd: str, product: str, feed: Feed[Any]) -> None:
+    def __init__(self, work: UnitOfWorkFactory, archive_path: ArchivePathResolver, vpd: str, product: str, feed: Feed[Any]) -> None:
         self._work = work
-        self._archived = archived
+        self._archive_path = archive_path
         self._vpd = vpd
         self._product = product
         self._feed = feed
@@ -54,43 +54,43 @@ class DatabaseReaderStore:
         ]
         if changes.completions:
             files.append(("", _format_completions(changes.completions)))
-        async with self._work.unit() as unit:
+        async with self._work.unit() as uow:
             for kind, content in files:
-                await self._archive(unit, self._describe(kind, content), content)
+                await self._archive(uow, self._describe(kind, content), content)
             if changes.certifications is not None:
-                await publish_if_changed(unit, self._vpd, changes.certifications)
+                await publish_if_changed(uow, self._vpd, changes.certifications)
             if changes.cursor is not None:
                 row = insert(TOTARA_READS).values(vpd=self._vpd, cursor=changes.cursor)
                 upsert = row.on_conflict_do_update(index_elements=["vpd"], set_={"cursor": row.excluded.cursor})
-                await unit.connection.execute(upsert)
+                await uow.connection.execute(upsert)
         self._count(len(files), len(changes.statuses) + len(changes.completions))
 
-    async def load_report_progress(self, report: int) -> ReadSoFar | None:
+    async def load_report_progress(self, report: int) -> ReportProgress | None:
         """Return how far a report has been read."""
         async with self._work.reading() as connection:
-            return await report_store.read_so_far(connection, self._vpd, report)
+            return await report_store.load_progress(connection, self._vpd, report)
 
-    async def save_report_progress(self, report: int, progress: ReadSoFar) -> None:
+    async def save_report_progress(self, report: int, progress: ReportProgress) -> None:
         """Store how far a report has been read."""
         async with self._work.engine.begin() as connection:
-            await report_store.note_read(connection, self._vpd, report, progress)
+            await report_store.save_progress(connection, self._vpd, report, progress)
 
-    async def find_unseen_rows(self, rows: Sequence[Row]) -> list[Row]:
+    async def find_unseen_rows(self, rows: Sequence[ReportRow]) -> list[ReportRow]:
         """Return the rows that have not been saved before."""
         async with self._work.reading() as connection:
-            return await report_store.fresh(connection, self._vpd, rows)
+            return await report_store.find_unseen(connection, self._vpd, rows)
 
-    async def save_report_rows(self, completions: Mapping[Row, ReadCompletion]) -> None:
+    async def save_report_rows(self, completions: Mapping[ReportRow, ReadCompletion]) -> None:
         """Mark rows as seen and archive the new completions in one transaction."""
         seconds = {row: int(completion.completed_at.timestamp()) for row, completion in completions.items()}
-        async with self._work.unit() as unit:
-            stored = await report_store.handed_in(unit.connection, self._vpd, seconds)
+        async with self._work.unit() as uow:
+            stored = await report_store.find_ingested(uow.connection, self._vpd, seconds)
             new = [completions[row] for row in sorted(completions) if row not in stored]
             content = _format_completions(new)
             arrival = self._describe("", content)
             if new:
-                await self._archive(unit, arrival, content)
-            await report_store.note(unit.connection, self._vpd, seconds, arrival.name)
+                await self._archive(uow, arrival, content)
+            await report_store.record_ingested(uow.connection, self._vpd, seconds, arrival.name)
         self._count(int(bool(new)), len(new))
 
     def _describe(self, kind: str, content: bytes) -> Arrival:
@@ -99,8 +99,8 @@ class DatabaseReaderStore:
         name = f"{self._feed.file_prefix}{kind}{sha256[:32]}.csv"
         return Arrival(self._vpd, name, sha256, "lms", len(content), mtime_ns=0)
 
-    async def _archive(self, unit: Unit, arrival: Arrival, content: bytes) -> None:
-        await keep(unit, self._archived, arrival, content, self._work.clock.now())
+    async def _archive(self, uow: UnitOfWork, arrival: Arrival, content: bytes) -> None:
+        await accept_file(uow, self._archive_path, arrival, content, self._work.clock.now())
 
     def _count(self, files: int, records: int) -> None:
         if files:
@@ -120,7 +120,7 @@ def _format_completions(completions: Sequence[ReadCompletion]) -> bytes:
         }
         for completion in completions
     ]
-    return as_file(FIELDS, rows)
+    return to_csv_bytes(FIELDS, rows)
 
 
 def _format_statuses(statuses: Sequence[ReadStatus], cursor: str) -> bytes:
@@ -136,4 +136,4 @@ def _format_statuses(statuses: Sequence[ReadStatus], cursor: str) -> bytes:
         }
         for status in statuses
     ]
-    return as_file(STATUS_COLUMNS, rows)
+    return to_csv_bytes(STATUS_COLUMNS, rows)

@@ -11,17 +11,17 @@ from urllib.parse import urlsplit
 import httpx2
 
 from services.ingest.arrival import collected
-from services.ingest.arrival.keeping import Archived
+from services.ingest.arrival.keeping import ArchivePathResolver
 from services.ingest.lms.reader_store import DatabaseReaderStore
 from shared.config import TrustConfig
-from shared.config.secret_file import secret
-from shared.db.unit import Work
+from shared.config.secret_file import create_secret_reader
+from shared.db.unit import UnitOfWorkFactory
 from shared.lms.contexts import ReaderContext
 from shared.lms.product import Feed, ReadLock
 from shared.lms.registry import PRODUCTS
-from shared.lms.throttle import Throttled
+from shared.lms.throttle import RateLimitedTransport
 from shared.network.http_client import create_external_transport
-from shared.transport.rounds import Done, Line, Pace, Rounds
+from shared.transport.rounds import PollResult, PollTarget, PollSettings, ConnectionPoller
 
 
 class FeedPoller:
@@ -29,62 +29,62 @@ class FeedPoller:
 
     def __init__(
         self,
-        work: Work,
+        work: UnitOfWorkFactory,
         trusts: Sequence[TrustConfig],
-        archived: Archived,
+        archive_path: ArchivePathResolver,
         feed: Feed[Any],
         *,
-        pace: Pace | None = None,
+        pace: PollSettings | None = None,
         transport: httpx2.AsyncBaseTransport | None = None,
     ) -> None:
         self.name = feed.name
         self._work = work
-        self._archived = archived
+        self._archive_path = archive_path
         self._feed = feed
         self._product = next(product.name for product in PRODUCTS if feed in product.feeds)
         self._local_locks: defaultdict[ReadLock, asyncio.Lock] = defaultdict(asyncio.Lock)
         polls = {
-            Line(trust.vpd, self._product, urlsplit(trust.lms.url).hostname or ""): partial(
-                self._poll, trust, Throttled(transport or create_external_transport(), trust.lms.calls_per_minute)
+            PollTarget(trust.vpd, self._product, urlsplit(trust.lms.url).hostname or ""): partial(
+                self._poll, trust, RateLimitedTransport(transport or create_external_transport(), trust.lms.calls_per_minute)
             )
             for trust in trusts
             if feed.is_enabled(trust.lms, trust.lms.routing)
         }
-        self._rounds = Rounds(feed.name, polls, pace or Pace(at_work=2), work.metrics)
+        self._poller = ConnectionPoller(feed.name, polls, pace or PollSettings(max_transfers=2), work.metrics)
 
     def get_waiting(self) -> Mapping[str, str]:
         """Return the code of the last failure for each trust whose poll is waiting to be retried."""
-        return self._rounds.waiting
+        return self._poller.waiting
 
     async def run(self) -> int:
         """Poll the trusts that are due. Return the number of new files, or at least 1 while a poll is running."""
-        return await self._rounds.run()
+        return await self._poller.run()
 
-    async def _poll(self, trust: TrustConfig, transport: Throttled) -> Done:
+    async def _poll(self, trust: TrustConfig, transport: RateLimitedTransport) -> PollResult:
         interval_seconds = self._feed.get_interval_seconds(trust.lms)
-        store = DatabaseReaderStore(self._work, self._archived, trust.vpd, self._product, self._feed)
-        context = ReaderContext(trust.vpd, trust.lms, self._work.clock, store, partial(secret, trust.vpd), transport)
+        store = DatabaseReaderStore(self._work, self._archive_path, trust.vpd, self._product, self._feed)
+        context = ReaderContext(trust.vpd, trust.lms, self._work.clock, store, partial(create_secret_reader, trust.vpd), transport)
         # Closing the transport drops its connections; it stays usable, and keeps its rate limit, for the next poll.
-        async with self._hold(self._feed.get_lock(trust.vpd, trust.lms)) as is_held, aclosing(transport):
+        async with self._acquire(self._feed.get_lock(trust.vpd, trust.lms)) as is_held, aclosing(transport):
             if not is_held:
-                return Done(0, interval_seconds)
+                return PollResult(0, interval_seconds)
             reader = self._feed.create_reader(context)
             try:
                 has_more = await reader.read()
             finally:
                 await reader.close()
-        return Done(store.file_count, 0.0 if has_more else interval_seconds)
+        return PollResult(store.file_count, 0.0 if has_more else interval_seconds)
 
     @asynccontextmanager
-    async def _hold(self, lock: ReadLock | None) -> AsyncIterator[bool]:
+    async def _acquire(self, lock: ReadLock | None) -> AsyncIterator[bool]:
         """Wait for polls in this process that need the same lock. Yield False if another replica holds it."""
         if lock is None:
-            async with self._rounds.at_work:
+            async with self._poller.transfer_slots:
                 yield True
             return
         async with (
             self._local_locks[lock],
-            self._rounds.at_work,
-            collected.turn(self._work.engine, lock.vpd, lock.name) as is_held,
+            self._poller.transfer_slots,
+            collected.try_lock(self._work.engine, lock.vpd, lock.name) as is_held,
         ):
             yield is_held

@@ -8,62 +8,62 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.schema import MOODLE_READS
-from shared.lms.reader_port import ReadSoFar, Row
+from shared.lms.reader_port import ReportProgress, ReportRow
 
 
-async def read_so_far(connection: AsyncConnection, vpd: str, report: int) -> ReadSoFar | None:
+async def load_progress(connection: AsyncConnection, vpd: str, report: int) -> ReportProgress | None:
     """Return how far a report has been read, or None if it never was."""
     query = select(MOODLE_READS).where(MOODLE_READS.c.vpd == vpd, MOODLE_READS.c.report == report)
     row = (await connection.execute(query)).first()
-    return ReadSoFar(row.high, row.full_at) if row else None
+    return ReportProgress(row.high, row.full_at) if row else None
 
 
-async def note_read(connection: AsyncConnection, vpd: str, report: int, said: ReadSoFar) -> None:
+async def save_progress(connection: AsyncConnection, vpd: str, report: int, progress: ReportProgress) -> None:
     """Store how far a report has been read."""
-    row = insert(MOODLE_READS).values(vpd=vpd, report=report, high=said.high, full_at=said.full_at)
+    row = insert(MOODLE_READS).values(vpd=vpd, report=report, high=progress.high, full_at=progress.full_at)
     values = {"high": row.excluded.high, "full_at": row.excluded.full_at}
     await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "report"], set_=values))
 
 
-async def fresh(connection: AsyncConnection, vpd: str, rows: Sequence[Row]) -> list[Row]:
+async def find_unseen(connection: AsyncConnection, vpd: str, rows: Sequence[ReportRow]) -> list[ReportRow]:
     """Return the rows whose displayed time matches no ingested completion, in order."""
-    found = await connection.execute(_FRESH, {"vpd": vpd, **_columns(rows), "shown": [row.shown for row in rows]})
-    return [Row(row.user_idnumber, row.course_idnumber, row.shown) for row in found]
+    unseen = await connection.execute(_UNSEEN, {"vpd": vpd, **_columns(rows), "shown": [row.shown for row in rows]})
+    return [ReportRow(row.user_idnumber, row.course_idnumber, row.shown) for row in unseen]
 
 
-async def handed_in(connection: AsyncConnection, vpd: str, seconds: Mapping[Row, int]) -> set[Row]:
+async def find_ingested(connection: AsyncConnection, vpd: str, seconds: Mapping[ReportRow, int]) -> set[ReportRow]:
     """Return the rows whose completion was already ingested under a different displayed time."""
     rows = list(seconds)
-    given = {"vpd": vpd, **_columns(rows), "second": list(seconds.values())}
-    held = {(row.user_idnumber, row.course_idnumber, row.second) for row in await connection.execute(_HELD, given)}
-    return {row for row, second in seconds.items() if (row.user, row.course, second) in held}
+    params = {"vpd": vpd, **_columns(rows), "second": list(seconds.values())}
+    stored = {(row.user_idnumber, row.course_idnumber, row.second) for row in await connection.execute(_INGESTED, params)}
+    return {row for row, second in seconds.items() if (row.user, row.course, second) in stored}
 
 
-async def note(connection: AsyncConnection, vpd: str, seconds: Mapping[Row, int], file: str) -> None:
+async def record_ingested(connection: AsyncConnection, vpd: str, seconds: Mapping[ReportRow, int], file: str) -> None:
     """Record completions as ingested in a file, updating the displayed time of known ones."""
     rows = list(seconds)
-    given = {"vpd": vpd, **_columns(rows), "second": list(seconds.values()), "shown": [row.shown for row in rows]}
-    await connection.execute(_NOTE, given | {"file": file})
+    params = {"vpd": vpd, **_columns(rows), "second": list(seconds.values()), "shown": [row.shown for row in rows]}
+    await connection.execute(_UPSERT_COMPLETIONS, params | {"file": file})
 
 
-def _columns(rows: Sequence[Row]) -> dict[str, Any]:
+def _columns(rows: Sequence[ReportRow]) -> dict[str, Any]:
     return {"user": [row.user for row in rows], "course": [row.course for row in rows]}
 
 
-_FRESH: Final = text(
+_UNSEEN: Final = text(
     "SELECT r.user_idnumber, r.course_idnumber, r.shown FROM unnest(CAST(:user AS text[]), CAST(:course AS text[]), "
     "CAST(:shown AS text[])) AS r(user_idnumber, course_idnumber, shown) WHERE NOT EXISTS (SELECT FROM "
     "ingest.moodle_completions c WHERE (c.vpd, c.user_idnumber, c.course_idnumber, c.shown) = "
     "(:vpd, r.user_idnumber, r.course_idnumber, r.shown)) ORDER BY 1, 2, 3"
 )
 
-_HELD: Final = text(
+_INGESTED: Final = text(
     "SELECT c.user_idnumber, c.course_idnumber, c.second FROM unnest(CAST(:user AS text[]), CAST(:course AS text[]), "
     "CAST(:second AS bigint[])) AS r(user_idnumber, course_idnumber, second) JOIN ingest.moodle_completions c "
     "USING (user_idnumber, course_idnumber, second) WHERE c.vpd = :vpd"
 )
 
-_NOTE: Final = text(
+_UPSERT_COMPLETIONS: Final = text(
     "INSERT INTO ingest.moodle_completions (vpd, user_idnumber, course_idnumber, second, shown, file) "
     "SELECT :vpd, r.*, :file FROM unnest(CAST(:user AS text[]), CAST(:course AS text[]), CAST(:second AS bigint[]), "
     "CAST(:shown AS text[])) AS r(user_idnumber, course_idnumber, second, shown) "

@@ -5,9 +5,9 @@ from typing import Any, Final
 from fastapi import APIRouter, HTTPException, Request
 from fastapi.responses import Response
 
-from services.ingest.arrival.keeping import Archived
-from services.ingest.lms.api import BATCH_ERRORS, answer, body_of
-from services.ingest.lms.batch import MOST, TooManyError
+from services.ingest.arrival.keeping import ArchivePathResolver
+from services.ingest.lms.api import BATCH_ERRORS, respond_to_batch, read_body
+from services.ingest.lms.batch import MAX_BATCH_RECORDS, BatchTooLargeError
 from services.ingest.non_staff.batch import COLUMNS, read_people
 from shared.contracts import ingest as contract
 from shared.json_types import Json
@@ -17,7 +17,7 @@ from shared.service.routing import Vpd, handle
 _PEOPLE: Final = {
     "type": "array",
     "minItems": 1,
-    "maxItems": MOST,
+    "maxItems": MAX_BATCH_RECORDS,
     "items": {
         "type": "object",
         "required": ["reference"],
@@ -36,7 +36,7 @@ _BODY: Final[dict[str, Any]] = {
 }
 
 
-def add_non_staff_route(router: APIRouter, context: Context, archived: Archived) -> None:
+def add_non_staff_route(router: APIRouter, context: Context, archive_path: ArchivePathResolver) -> None:
     """Add the route. As for completions, a receipt reports the batch's outcome."""
 
     @handle(router, contract.SEND_NON_STAFF, raw_body=True, openapi_extra=_BODY, responses=BATCH_ERRORS)
@@ -45,7 +45,7 @@ def add_non_staff_route(router: APIRouter, context: Context, archived: Archived)
         if context.config.trust(vpd) is None:
             raise HTTPException(404, "this bridge does not serve that trust")
         try:
-            batch = read_people(await body_of(request))
-        except TooManyError:
-            raise HTTPException(413, f"a request may have {MOST} people at most") from None
-        return await answer(context.work, archived, vpd, "trust", batch, response)
+            batch = read_people(await read_body(request))
+        except BatchTooLargeError:
+            raise HTTPException(413, f"a request may have {MAX_BATCH_RECORDS} people at most") from None
+        return await respond_to_batch(context.work, archive_path, vpd, "trust", batch, response)

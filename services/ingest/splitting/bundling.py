@@ -4,79 +4,79 @@ from typing import Final
 
 import msgspec
 
-from services.ingest.source import Line
-from services.ingest.splitting.turns import Turn
+from services.ingest.source import SourceLine
+from services.ingest.splitting.turns import SplitLease
 from shared import records
 from shared.bundles import bundle
-from shared.bundles.bundle import ENDING, Bundle
+from shared.bundles.bundle import BUNDLE_SUFFIX, Bundle
 from shared.messaging.message import Message, derived_id, trace_of
 from shared.messaging.topology import BUNDLES, RECORDS, Topology
 from shared.tracing.tracer import TRACER
 
-SIZE: Final = 500
+BUNDLE_SIZE: Final = 500
 """The most records in a bundle. The consumer stores them in one transaction."""
 
-ALONE: Final = frozenset({"competence.upsert"})
+UNBUNDLED_TYPES: Final = frozenset({"competence.upsert"})
 """Record types that are never bundled: every competence record may trigger a draft of mappings."""
 
 
-class Bundling:
+class Bundler:
     """Collects one file's records into bundles."""
 
-    def __init__(self, turn: Turn, timestamp: int) -> None:
-        self._turn = turn
+    def __init__(self, lease: SplitLease, timestamp: int) -> None:
+        self._lease = lease
         self._timestamp = timestamp
         self._topology = Topology()
         self._queues: dict[str, str] = {}
         self._open: dict[str, Bundle] = {}
         self._full: list[Message] = []
 
-    def add(self, line: Line) -> bool:
+    def add(self, line: SourceLine) -> bool:
         """Add a record. Return False if it must be sent on its own, for example because it is traced."""
-        turn = self._turn
-        if TRACER.of_record(turn.vpd, turn.stream, turn.number, line.fields):
+        lease = self._lease
+        if TRACER.for_record(lease.vpd, lease.stream, lease.number, line.fields):
             return False
         entity = line.type.partition(".")[0]
         key = line.fields.get(f"{entity}_id", "")
-        queue = self._queue_of(line.type)
+        queue = self._queue_for(line.type)
         if not (key and queue):
             return False
-        held = self._open.get(queue)
-        if held is None:
-            held = self._open[queue] = Bundle([], [], [], [])
-        held.type.append(line.type)
-        held.line.append(line.line)
-        held.key.append(key)
-        held.fields.append(msgspec.Raw(records.encode(line.fields)))
-        if len(held.line) == SIZE:
-            self._full.append(self._message(queue, self._open.pop(queue)))
+        current = self._open.get(queue)
+        if current is None:
+            current = self._open[queue] = Bundle([], [], [], [])
+        current.type.append(line.type)
+        current.line.append(line.line)
+        current.key.append(key)
+        current.fields.append(msgspec.Raw(records.encode(line.fields)))
+        if len(current.line) == BUNDLE_SIZE:
+            self._full.append(self._build_message(queue, self._open.pop(queue)))
         return True
 
-    def take(self) -> list[Message]:
+    def flush(self) -> list[Message]:
         """Return all bundles as messages and start afresh."""
-        taken = self._full + [self._message(queue, held) for queue, held in sorted(self._open.items())]
+        messages = self._full + [self._build_message(queue, current) for queue, current in sorted(self._open.items())]
         self._full, self._open = [], {}
-        return taken
+        return messages
 
-    def _queue_of(self, type_: str) -> str:
+    def _queue_for(self, type_: str) -> str:
         """Return the bundle queue of the service that owns a record type, or an empty string if it has none."""
         if type_ not in self._queues:
             owner = self._topology.routes(RECORDS, type_)[0].partition(".")[0]
-            queues = self._topology.routes(BUNDLES, owner + ENDING)
-            self._queues[type_] = queues[0] if queues and type_ not in ALONE else ""
+            queues = self._topology.routes(BUNDLES, owner + BUNDLE_SUFFIX)
+            self._queues[type_] = queues[0] if queues and type_ not in UNBUNDLED_TYPES else ""
         return self._queues[type_]
 
-    def _message(self, queue: str, held: Bundle) -> Message:
-        turn = self._turn
+    def _build_message(self, queue: str, current: Bundle) -> Message:
+        lease = self._lease
         return Message(
             exchange=BUNDLES,
             type=queue,
-            message_id=derived_id(queue, turn.vpd, turn.name, turn.number, held.line[0], held.line[-1]),
-            vpd=turn.vpd,
-            body=bundle.encode(held),
-            stream=turn.stream,
-            file=turn.name,
-            file_no=turn.number,
+            message_id=derived_id(queue, lease.vpd, lease.name, lease.number, current.line[0], current.line[-1]),
+            vpd=lease.vpd,
+            body=bundle.encode_bundle(current),
+            stream=lease.stream,
+            file=lease.name,
+            file_no=lease.number,
             timestamp=self._timestamp,
-            traceparent=trace_of(turn.vpd, turn.name, 0),
+            traceparent=trace_of(lease.vpd, lease.name, 0),
         )

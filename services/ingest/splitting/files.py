@@ -14,64 +14,64 @@ from typing import Final
 import structlog
 
 from services.ingest import store
-from services.ingest.handlers import account
-from services.ingest.source import Report, ReportSource, Source
+from services.ingest.handlers import record_outcomes
+from services.ingest.source import SnapshotReport, ReportSource, FileSource
 from services.ingest.splitting import reported, turns
-from services.ingest.splitting.pipeline import Pipeline
-from services.ingest.splitting.reported import Sifter
-from services.ingest.splitting.steps import StepReader, Stretch
-from services.ingest.splitting.turns import Limits, Others, Turn
+from services.ingest.splitting.pipeline import PublishPipeline
+from services.ingest.splitting.reported import UnchangedRowFilter
+from services.ingest.splitting.steps import ChunkReader, RecordChunk
+from services.ingest.splitting.turns import InFlightLimits, Contention, SplitLease
 from shared import events
 from shared.accounting import Fate, LineFate, Range, to_ranges
 from shared.db.ledger import FileKey
-from shared.db.unit import Unit, Work
+from shared.db.unit import UnitOfWork, UnitOfWorkFactory
 from shared.errors import FileRefusedError
 from shared.messaging.broker import Broker
 from shared.messaging.topology import Topology
 
-STEP: Final = 1_000
+CHUNK_RECORDS: Final = 1_000
 """Records read and published together."""
 
-TURN: Final = 4_000
+MAX_RECORDS_PER_TURN: Final = 4_000
 """The most records of one file between two checkpoints, after which another waiting file gets a turn."""
 
-FAULTY: Final = 1_000
+MAX_INVALID_PER_TURN: Final = 1_000
 """Invalid records that end a turn. They are written with the checkpoint, which must stay bounded."""
 
-IN_FLIGHT: Final = 2_000
+MAX_IN_FLIGHT: Final = 2_000
 """The most records of one file that may be sent but have no outcome yet. More would not be faster."""
 
-AMONG_OTHERS: Final = 500
+MAX_IN_FLIGHT_SHARED: Final = 500
 """The same limit while another trust's file is in progress, because its records queue behind these.
 
 A lower limit means smaller batches, so a file on its own is 50% faster.
 """
 
-ROOM: Final = 4
+REFILL_DIVISOR: Final = 4
 """A file resumes once one part in this many of its limit is free, rather than after every outcome."""
 
-SHARE_OF_CLAIM: Final = 1 / 3
+TURN_SHARE_OF_LEASE: Final = 1 / 3
 """A turn ends after this share of its lease, so that there is always time to checkpoint."""
 
 
 log = structlog.get_logger(__name__)
 
 
-class Splitter:
+class FileSplitter:
     """Publishes the records of admitted files."""
 
     def __init__(
         self,
-        work: Work,
+        work: UnitOfWorkFactory,
         broker: Broker,
-        sources: Mapping[tuple[str, str], Source],
-        archived: Callable[[str, str], Path],
+        sources: Mapping[tuple[str, str], FileSource],
+        archive_path: Callable[[str, str], Path],
         claim_seconds: float,
     ) -> None:
         self._work = work
         self._broker = broker
         self._sources = sources
-        self._archived = archived
+        self._archive_path = archive_path
         self._claim_seconds = claim_seconds
         self._topology = Topology()
         self._vpds = sorted({vpd for vpd, _ in sources})
@@ -79,79 +79,79 @@ class Splitter:
     async def run(self) -> int:
         """Give one file a turn, and more while no other file waits. Return the number of records sent."""
         async with self._work.engine.begin() as connection:
-            turn = await turns.claim(connection, self._vpds, self._claim_seconds, _limits())
-        if turn is None:
+            lease = await turns.claim(connection, self._vpds, self._claim_seconds, _in_flight_limits())
+        if lease is None:
             return 0
-        pipeline = Pipeline(self._broker, turn.place)
+        pipeline = PublishPipeline(self._broker, lease.resume_at)
         try:
-            return await self._send(turn, pipeline)
+            return await self._send(lease, pipeline)
         except FileNotFoundError:  # archive recovery handles it; the file is skipped until then
             return 0
         except FileRefusedError:  # it was admitted under a different profile
-            log.warning("file is checked again", vpd=turn.vpd, file=turn.name)
+            log.warning("file is checked again", vpd=lease.vpd, file=lease.name)
             async with self._work.engine.begin() as connection:
-                await turns.check_again(connection, turn)
+                await turns.revalidate(connection, lease)
             return 0
         except asyncio.CancelledError:
             with suppress(Exception):  # if the release fails, the lease expires anyway
                 async with self._work.engine.begin() as connection:
-                    await turns.give_up(connection, turn)
+                    await turns.release(connection, lease)
             raise
         finally:
-            await pipeline.abandon()
+            await pipeline.cancel()
 
     async def start_over(self) -> None:
         """Resend the records of files that are not accounted for, after the broker has lost data."""
         async with self._work.engine.begin() as connection:
             await turns.start_over(connection)
 
-    async def _send(self, turn: Turn, pipeline: Pipeline) -> int:
+    async def _send(self, lease: SplitLease, pipeline: PublishPipeline) -> int:
         """Send turn after turn, checkpointing confirmed records while the broker receives the rest."""
-        feed = self._feed_of(turn)
-        sent, accounted = 0, turn.accounted
-        goes_on: Others | None = Others(wait=False, at_work=turn.others)
-        while goes_on:
-            room = _room(feed.position - accounted, goes_on.at_work, bundled=turn.bundled)
+        feeder = self._create_feeder(lease)
+        sent, accounted = 0, lease.accounted
+        contention: Contention | None = Contention(others_waiting=False, others_active=lease.others_active)
+        while contention:
+            capacity = _available_capacity(feeder.position - accounted, contention.others_active, bundled=lease.bundled)
             try:
-                goes_on = await self._one_turn(turn, feed, pipeline, min(TURN, room))
+                contention = await self._publish_turn(lease, feeder, pipeline, min(MAX_RECORDS_PER_TURN, capacity))
             except Exception:  # checkpoint confirmed records on any error, to avoid resending them
-                await self._note(turn, pipeline.take())
+                await self._checkpoint(lease, pipeline.take_confirmed())
                 raise
-            part = pipeline.take()
-            noted = await self._note(turn, part, self._claim_seconds if goes_on else None, ended=feed.ended)
-            if noted is None:
+            confirmed = pipeline.take_confirmed()
+            checkpointed = await self._checkpoint(lease, confirmed, self._claim_seconds if contention else None, ended=feeder.ended)
+            if checkpointed is None:
                 break
-            sent, accounted = sent + part.records, noted
+            sent, accounted = sent + confirmed.records, checkpointed
         return sent
 
-    async def _one_turn(self, turn: Turn, feed: "_Feed", pipeline: Pipeline, records: int) -> Others | None:
+    async def _publish_turn(self, lease: SplitLease, feeder: "_RecordFeeder", pipeline: PublishPipeline, records: int) -> Contention | None:
         """Publish up to ``records`` records.
 
         Returns the current contention if the file may continue at once. Otherwise waits for all confirms and returns
         None.
         """
         try:
-            whole = await feed.give(pipeline, records)
+            filled = await feeder.publish(pipeline, records)
         except Exception:  # finish, so that an unreadable file is not resent up to this point on every attempt
             await pipeline.finish()
             raise
-        if whole:
+        if filled:
             async with self._work.reading() as connection:
-                others = await turns.others(connection, turn, self._vpds, _limits())
-            if not others.wait:
+                others = await turns.check_contention(connection, lease, self._vpds, _in_flight_limits())
+            if not others.others_waiting:
                 return others
         await pipeline.finish()
         return None
 
-    def _feed_of(self, turn: Turn) -> "_Feed":
-        source, path = self._sources[turn.vpd, turn.origin], self._archived(turn.vpd, turn.sha256)
-        reader = StepReader(turn, source, path, int(self._work.clock.now().timestamp()))
-        report = self._report_of(turn)
-        sifter = Sifter(self._work.engine, turn, report) if report else None
-        return _Feed(reader, sifter, turn.place.position, self._claim_seconds * SHARE_OF_CLAIM)
+    def _create_feeder(self, lease: SplitLease) -> "_RecordFeeder":
+        source, path = self._sources[lease.vpd, lease.origin], self._archive_path(lease.vpd, lease.sha256)
+        reader = ChunkReader(lease, source, path, int(self._work.clock.now().timestamp()))
+        report = self._report_for(lease)
+        row_filter = UnchangedRowFilter(self._work.engine, lease, report) if report else None
+        return _RecordFeeder(reader, row_filter, lease.resume_at.position, self._claim_seconds * TURN_SHARE_OF_LEASE)
 
-    async def _note(
-        self, turn: Turn, sent: Stretch, seconds: float | None = None, *, ended: bool = False
+    async def _checkpoint(
+        self, lease: SplitLease, sent: RecordChunk, seconds: float | None = None, *, ended: bool = False
     ) -> int | None:
         """Checkpoint the confirmed records, with the outcomes of those that were not sent.
 
@@ -159,78 +159,78 @@ class Splitter:
         fewer records than an earlier release counted. Returns how many of the file's records have an outcome, or None
         if the lease expired and another replica has taken over.
         """
-        done = ended or sent.after.position >= turn.records
-        async with self._work.unit() as unit:
+        done = ended or sent.after.position >= lease.records
+        async with self._work.unit() as uow:
             # Lock the file's row before its outcomes, as everywhere.
-            held = await store.lock_accepted(unit.connection, [(turn.vpd, turn.name)])
-            place = turns.Kept(sent.after, sent.warned, done=done, seconds=seconds)
-            accounted = await turns.keep_place(unit.connection, turn, place)
+            locked = await store.lock_accepted(uow.connection, [(lease.vpd, lease.name)])
+            checkpoint = turns.Checkpoint(sent.after, sent.warned, done=done, seconds=seconds)
+            accounted = await turns.save_checkpoint(uow.connection, lease, checkpoint)
             if accounted is None:
                 return None
-            if report := self._report_of(turn):
-                await reported.note(unit, turn, report, sent, done=done)
+            if report := self._report_for(lease):
+                await reported.record_rows(uow, lease, report, sent, done=done)
             if done:
-                _announce_split(unit, turn)
-            if held:
-                await account(unit, self._work, self._own_fates(unit, turn, sent), [(turn.vpd, turn.name)])
+                _publish_split(uow, lease)
+            if locked:
+                await record_outcomes(uow, self._work, self._unsent_outcomes(uow, lease, sent), [(lease.vpd, lease.name)])
         return accounted
 
-    def _report_of(self, turn: Turn) -> Report | None:
-        source = self._sources[turn.vpd, turn.origin]
-        return source.report(turn.name) if isinstance(source, ReportSource) else None
+    def _report_for(self, lease: SplitLease) -> SnapshotReport | None:
+        source = self._sources[lease.vpd, lease.origin]
+        return source.report_for(lease.name) if isinstance(source, ReportSource) else None
 
-    def _own_fates(self, unit: Unit, turn: Turn, sent: Stretch) -> Iterator[tuple[FileKey, Range]]:
+    def _unsent_outcomes(self, uow: UnitOfWork, lease: SplitLease, sent: RecordChunk) -> Iterator[tuple[FileKey, Range]]:
         """Yield outcomes for the records that were not sent, and dead-letter the invalid ones."""
         fates = list(sent.ignored)
         for message, error in sent.faulty:
             queue = self._topology.routes(message.exchange, message.type)[0]
-            unit.put_aside(message, queue, error)
+            uow.publish_dead_letter(message, queue, error)
             fates.append(LineFate(message.line, Fate.DEAD_LETTERED, 0))
         for span in to_ranges(fates):
-            yield (turn.vpd, turn.name), span
+            yield (lease.vpd, lease.name), span
 
 
-class _Feed:
+class _RecordFeeder:
     """Feeds a file's records to a publish pipeline, one turn at a time."""
 
-    def __init__(self, reader: StepReader, sifter: Sifter | None, position: int, seconds: float) -> None:
+    def __init__(self, reader: ChunkReader, row_filter: UnchangedRowFilter | None, position: int, seconds: float) -> None:
         self._reader = reader
-        self._sifter = sifter
+        self._row_filter = row_filter
         self._seconds = seconds
         self.position = position
         """Records of the file fed so far."""
         self.ended = False
         """Whether the end of the file was reached."""
 
-    async def give(self, pipeline: Pipeline, records: int) -> bool:
+    async def publish(self, pipeline: PublishPipeline, records: int) -> bool:
         """Feed the next records. Return False if stopped early by end of file, invalid records or the time limit."""
-        until = time.monotonic() + self._seconds
-        left, faulty = records, 0
-        while left > 0 and faulty < FAULTY and time.monotonic() < until:
-            step = await asyncio.to_thread(self._reader.read, min(STEP, left))
-            if not step.records:
+        deadline = time.monotonic() + self._seconds
+        remaining, faulty = records, 0
+        while remaining > 0 and faulty < MAX_INVALID_PER_TURN and time.monotonic() < deadline:
+            chunk = await asyncio.to_thread(self._reader.read, min(CHUNK_RECORDS, remaining))
+            if not chunk.records:
                 self.ended = True
                 break
-            if self._sifter:
-                await self._sifter.sift(step)
-            left -= step.records
-            faulty += len(step.faulty)
-            self.position += step.records
-            await pipeline.add(step)
-        return 0 == left < records
+            if self._row_filter:
+                await self._row_filter.filter_chunk(chunk)
+            remaining -= chunk.records
+            faulty += len(chunk.faulty)
+            self.position += chunk.records
+            await pipeline.add(chunk)
+        return 0 == remaining < records
 
 
-def _limits() -> Limits:
+def _in_flight_limits() -> InFlightLimits:
     """Return the most in-flight records at which a file may start a turn."""
-    return Limits(*(most - most // ROOM for most in (IN_FLIGHT, AMONG_OTHERS)))
+    return InFlightLimits(*(limit - limit // REFILL_DIVISOR for limit in (MAX_IN_FLIGHT, MAX_IN_FLIGHT_SHARED)))
 
 
-def _room(on_their_way: int, among_others: bool, *, bundled: bool) -> int:
+def _available_capacity(in_flight: int, among_others: bool, *, bundled: bool) -> int:
     """Return how many more records of a file may be sent."""
-    most = (AMONG_OTHERS if among_others else IN_FLIGHT) * (turns.BUNDLED if bundled else 1)
-    return most - max(0, on_their_way) if on_their_way <= most - most // ROOM else 0
+    limit = (MAX_IN_FLIGHT_SHARED if among_others else MAX_IN_FLIGHT) * (turns.BUNDLED_LIMIT_FACTOR if bundled else 1)
+    return limit - max(0, in_flight) if in_flight <= limit - limit // REFILL_DIVISOR else 0
 
 
-def _announce_split(unit: Unit, turn: Turn) -> None:
-    cause = events.Cause(turn.stream, turn.name, turn.number)
-    unit.emit(events.FileSplit(vpd=turn.vpd, cause=cause, status="split"), turn.name, turn.sha256)
+def _publish_split(uow: UnitOfWork, lease: SplitLease) -> None:
+    cause = events.Cause(lease.stream, lease.name, lease.number)
+    uow.emit(events.FileSplit(vpd=lease.vpd, cause=cause, status="split"), lease.name, lease.sha256)

@@ -13,14 +13,14 @@ import structlog
 from sqlalchemy import select
 
 from services.ingest.schema import FILES
-from services.ingest.source import Line, Place, Source
+from services.ingest.source import SourceLine, FileOffset, FileSource
 from services.ingest.splitting.steps import build_message
 from services.ingest.store import AnyRow
-from services.ingest.towards_esr.store import codes
+from services.ingest.towards_esr.store import load_error_codes
 from shared.accounting import Fate
 from shared.codes import MessageCode
-from shared.db.ledger import Ledger
-from shared.db.unit import Unit
+from shared.db.ledger import OutcomeLedger
+from shared.db.unit import UnitOfWork
 from shared.errors import FileRefusedError, RecordError
 from shared.messaging.message import Origin
 from shared.messaging.topology import Topology
@@ -39,14 +39,14 @@ class DeadLetterRebuilder:
     """Goes through a trust's files with dead-lettered lines, a page at a time."""
 
     def __init__(
-        self, ledger: Ledger, sources: Mapping[tuple[str, str], Source], archived: Callable[[str, str], Path]
+        self, ledger: OutcomeLedger, sources: Mapping[tuple[str, str], FileSource], archive_path: Callable[[str, str], Path]
     ) -> None:
         self._ledger = ledger
         self._sources = sources
-        self._archived = archived
+        self._archive_path = archive_path
         self._topology = Topology()
 
-    async def __call__(self, unit: Unit, vpd: str, after: str, limit: int) -> str:
+    async def __call__(self, uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
         """Publish up to ``limit`` dead letters that follow the cursor ``after``; return the next, empty at the end."""
         name, start = _parse_cursor(after)
         # A file whose retention has ended was confirmed long ago.
@@ -56,35 +56,35 @@ class DeadLetterRebuilder:
             FILES.c.fates[str(Fate.DEAD_LETTERED.value)].as_integer() > 0,
             FILES.c.purged_at.is_(None),
         )
-        file = (await unit.connection.execute(query.order_by(FILES.c.name).limit(1))).first()
+        file = (await uow.connection.execute(query.order_by(FILES.c.name).limit(1))).first()
         if file is None or (vpd, file.origin) not in self._sources:
             return ""
-        end = await self._publish_page(unit, file, start if file.name == name else Place(), limit)
+        end = await self._publish_page(uow, file, start if file.name == name else FileOffset(), limit)
         return f"{end.offset} {end.line} {end.position} {file.name}"
 
-    async def _publish_page(self, unit: Unit, file: AnyRow, start: Place, limit: int) -> Place:
+    async def _publish_page(self, uow: UnitOfWork, file: AnyRow, start: FileOffset, limit: int) -> FileOffset:
         """Return where the next page begins; the file's beginning once it is finished."""
         source = self._sources[file.vpd, file.origin]
-        blocks = await self._ledger.blocks(unit.connection, (file.vpd, file.name))
+        blocks = await self._ledger.list_blocks(uow.connection, (file.vpd, file.name))
         failed = {fate.line for block in blocks for fate in block.lines() if fate.fate is Fate.DEAD_LETTERED}
         try:
             lines, end = await asyncio.to_thread(self._read_failed, source, file, start, failed, limit)
         except (FileNotFoundError, FileRefusedError) as error:
             log.warning("dead letters cannot be rebuilt", vpd=file.vpd, file=file.name, error=type(error).__name__)
-            return Place()
-        stored_codes = await codes(unit.connection, file.vpd, file.name)
+            return FileOffset()
+        stored_codes = await load_error_codes(uow.connection, file.vpd, file.name)
         origin = Origin(file.vpd, file.name, file.number)
         for line in lines:
-            message = build_message(line, source.exchange, file.stream, origin, unit.timestamp)
+            message = build_message(line, source.exchange, file.stream, origin, uow.timestamp)
             if queues := self._topology.routes(message.exchange, message.type):
-                unit.put_aside(message, queues[0], _rebuild_error(line, stored_codes.get(line.line)))
+                uow.publish_dead_letter(message, queues[0], _rebuild_error(line, stored_codes.get(line.line)))
         return end
 
     def _read_failed(
-        self, source: Source, file: AnyRow, start: Place, failed: Collection[int], limit: int
-    ) -> tuple[list[Line], Place]:
+        self, source: FileSource, file: AnyRow, start: FileOffset, failed: Collection[int], limit: int
+    ) -> tuple[list[SourceLine], FileOffset]:
         last, lines = max(failed, default=0), []
-        remaining = source.lines(self._archived(file.vpd, file.sha256), file.name, start)
+        remaining = source.read_records(self._archive_path(file.vpd, file.sha256), file.name, start)
         for count, line in enumerate(remaining, start=1):
             if line.line in failed:
                 lines.append(line)
@@ -92,17 +92,17 @@ class DeadLetterRebuilder:
                 break
             if len(lines) == limit or count == MAX_LINES_PER_PAGE:
                 return lines, line.after
-        return lines, Place()
+        return lines, FileOffset()
 
 
-def _parse_cursor(cursor: str) -> tuple[str, Place]:
+def _parse_cursor(cursor: str) -> tuple[str, FileOffset]:
     if not cursor:
-        return "", Place()
+        return "", FileOffset()
     offset, line, position, name = cursor.split(" ", 3)
-    return name, Place(int(offset), int(line), int(position))
+    return name, FileOffset(int(offset), int(line), int(position))
 
 
-def _rebuild_error(line: Line, stored_code: str | None) -> RecordError:
+def _rebuild_error(line: SourceLine, stored_code: str | None) -> RecordError:
     """Reading the line finds ingest's own errors again. Of another service's error only the code is stored."""
     if line.faults and stored_code in (None, line.faults[0].code):
         return RecordError(line.faults[0].code, line.faults[0].text)

@@ -4,47 +4,47 @@ import asyncio
 from collections import deque
 from typing import Final
 
-from services.ingest.source import Place
-from services.ingest.splitting.steps import Stretch
+from services.ingest.source import FileOffset
+from services.ingest.splitting.steps import RecordChunk
 from shared.messaging.broker import Broker
 
-AHEAD: Final = 2
+MAX_UNCONFIRMED_CHUNKS: Final = 2
 """Chunks that may be unconfirmed while the next one is read."""
 
 
-class Pipeline:
+class PublishPipeline:
     """Publishes chunks and accumulates the confirmed ones in order, from ``start``."""
 
-    def __init__(self, broker: Broker, start: Place) -> None:
+    def __init__(self, broker: Broker, start: FileOffset) -> None:
         self._broker = broker
-        self._confirmed = Stretch(start)
-        self._going: deque[tuple[Stretch, asyncio.Task[None]]] = deque()
+        self._confirmed = RecordChunk(start)
+        self._in_flight: deque[tuple[RecordChunk, asyncio.Task[None]]] = deque()
 
-    async def add(self, step: Stretch) -> None:
+    async def add(self, chunk: RecordChunk) -> None:
         """Publish a chunk, waiting if too many are unconfirmed. Raises any earlier chunk's publish error."""
-        self._going.append((step, asyncio.create_task(self._broker.publish(step.messages))))
-        if len(self._going) > AHEAD:
-            await self._oldest()
+        self._in_flight.append((chunk, asyncio.create_task(self._broker.publish(chunk.messages))))
+        if len(self._in_flight) > MAX_UNCONFIRMED_CHUNKS:
+            await self._await_oldest()
 
-    def take(self) -> Stretch:
+    def take_confirmed(self) -> RecordChunk:
         """Return the records confirmed since the last call."""
-        taken = self._confirmed
-        self._confirmed = Stretch(taken.after)
-        return taken
+        confirmed = self._confirmed
+        self._confirmed = RecordChunk(confirmed.after)
+        return confirmed
 
     async def finish(self) -> None:
         """Wait until every chunk is confirmed."""
-        while self._going:
-            await self._oldest()
+        while self._in_flight:
+            await self._await_oldest()
 
-    async def abandon(self) -> None:
+    async def cancel(self) -> None:
         """Cancel all unconfirmed publishes and wait for them to stop."""
-        for _, task in self._going:
+        for _, task in self._in_flight:
             task.cancel()
-        await asyncio.gather(*(task for _, task in self._going), return_exceptions=True)
+        await asyncio.gather(*(task for _, task in self._in_flight), return_exceptions=True)
 
-    async def _oldest(self) -> None:
-        step, task = self._going[0]
+    async def _await_oldest(self) -> None:
+        chunk, task = self._in_flight[0]
         await task
-        self._going.popleft()
-        self._confirmed.add(step)
+        self._in_flight.popleft()
+        self._confirmed.extend(chunk)

@@ -9,42 +9,42 @@ from typing import Final
 import structlog
 
 from services.ingest.splitting import turns
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.broker import Broker
 from shared.messaging.topology import QUEUES
 
 JOB: Final = "stalled"
 
-PATIENCE: Final = 1800.0
+STALL_TIMEOUT_SECONDS: Final = 1800.0
 """Time since a file's last record was sent before it counts as stalled."""
 
-EVERY: Final = 60.0
+CHECK_INTERVAL_SECONDS: Final = 60.0
 """Time between checks."""
 
 log = structlog.get_logger(__name__)
 
 
-class Stalled:
+class StalledFileMonitor:
     """Periodically checks for stalled files."""
 
-    def __init__(self, work: Work, broker: Broker) -> None:
+    def __init__(self, work: UnitOfWorkFactory, broker: Broker) -> None:
         self._work = work
         self._broker = broker
-        self._looked = -EVERY
+        self._checked_at = -CHECK_INTERVAL_SECONDS
 
     async def run(self) -> int:
         """Restart stalled files and return their number."""
-        if time.monotonic() - self._looked < EVERY:
+        if time.monotonic() - self._checked_at < CHECK_INTERVAL_SECONDS:
             return 0
-        self._looked = time.monotonic()
+        self._checked_at = time.monotonic()
         async with self._work.reading() as connection:
-            if not await turns.stalled(connection, PATIENCE):
+            if not await turns.find_stalled(connection, STALL_TIMEOUT_SECONDS):
                 return 0
         if any([await self._broker.depth(queue.name) for queue in QUEUES]):  # consumers are slow or unavailable
             return 0
         async with self._work.engine.begin() as connection:
-            found = await turns.stalled(connection, PATIENCE)
-            for vpd, name in found:
+            files = await turns.find_stalled(connection, STALL_TIMEOUT_SECONDS)
+            for vpd, name in files:
                 log.warning("a file did not add up and is sent again", vpd=vpd, file=name)
                 await turns.start_over(connection, vpd, name)
-        return len(found)
+        return len(files)

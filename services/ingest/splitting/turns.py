@@ -9,23 +9,23 @@ from sqlalchemy import func, select, text, true, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.schema import FILES
-from services.ingest.source import Place
+from services.ingest.source import FileOffset
 from services.ingest.store import is_arrival
 from shared.esr.faults import FileCode
 
-BUNDLED: Final = 4
+BUNDLED_LIMIT_FACTOR: Final = 4
 """Multiplies the in-flight limit for bundled records, which are cheap to process."""
 
-RECENTLY: Final = 60.0
+RECENT_ACTIVITY_SECONDS: Final = 60.0
 """How long a trust counts as active after its file had a turn, because a night's files arrive one by one."""
 
 
-_ANEW: Final = {"offset": 0, "line": 0, "position": 0, "warnings": 0, "claimed_until": None, "last_turn": None}
+_RESET_VALUES: Final = {"offset": 0, "line": 0, "position": 0, "warnings": 0, "claimed_until": None, "last_turn": None}
 """Column values that restart splitting from the beginning."""
 
 
 @dataclass(frozen=True, slots=True)
-class Turn:
+class SplitLease:
     """A lease on a file being split, and where to resume."""
 
     vpd: str
@@ -35,18 +35,18 @@ class Turn:
     stream: str
     number: int
     records: int
-    place: Place
+    resume_at: FileOffset
     accounted: int
     claimed: datetime
     """Fencing token that distinguishes this lease from later ones. A replica that lost its lease must not write."""
-    others: bool = False
+    others_active: bool = False
     """Another trust's file is in progress, or recently was."""
     bundled: bool = False
     """Its records are sent in bundles, because nearly all are already known."""
 
 
 @dataclass(frozen=True, slots=True)
-class Limits:
+class InFlightLimits:
     """The most records of a file that may be sent but without an outcome when it starts a turn."""
 
     alone: int
@@ -54,15 +54,15 @@ class Limits:
     """Applies while another trust's file is in progress, or was within ``RECENT_ACTIVITY_SECONDS``."""
 
 
-async def claim(connection: AsyncConnection, vpds: Sequence[str], seconds: float, limits: Limits) -> Turn | None:
+async def claim(connection: AsyncConnection, vpds: Sequence[str], seconds: float, limits: InFlightLimits) -> SplitLease | None:
     """Lease the next file in round-robin order. No other replica splits it until the lease expires.
 
     A file with more records in flight than the limits allow is skipped.
     """
-    row = (await connection.execute(_CLAIM, _wanted(vpds, limits) | {"seconds": seconds})).first()
+    row = (await connection.execute(_CLAIM, _claim_params(vpds, limits) | {"seconds": seconds})).first()
     if row is None:
         return None
-    return Turn(
+    return SplitLease(
         vpd=row.vpd,
         name=row.name,
         sha256=row.sha256,
@@ -70,45 +70,45 @@ async def claim(connection: AsyncConnection, vpds: Sequence[str], seconds: float
         stream=row.stream,
         number=row.number,
         records=row.records,
-        place=Place(row.offset, row.line, row.position),
+        resume_at=FileOffset(row.offset, row.line, row.position),
         accounted=sum(row.fates.values()),
-        others=row.others,
+        others_active=row.others,
         bundled=row.bundled,
         claimed=row.last_turn,
     )
 
 
 @dataclass(frozen=True, slots=True)
-class Kept:
+class Checkpoint:
     """Splitting progress: the broker has confirmed every record before ``offset``.
 
     ``warned`` counts records sent with warnings since the last checkpoint. ``seconds`` extends the lease; None releases
     it.
     """
 
-    place: Place
+    offset: FileOffset
     warned: int
     done: bool
     seconds: float | None = None
 
 
-async def keep_place(connection: AsyncConnection, turn: Turn, kept: Kept) -> int | None:
+async def save_checkpoint(connection: AsyncConnection, lease: SplitLease, checkpoint: Checkpoint) -> int | None:
     """Store a checkpoint and return how many of the file's records have an outcome.
 
     Returns None, storing nothing, if the lease has expired and another replica has taken the file.
     """
-    place = kept.place
+    offset = checkpoint.offset
     row = await connection.execute(
         update(FILES)
-        .where(is_arrival(turn.vpd, turn.name, turn.sha256), FILES.c.last_turn == turn.claimed)
+        .where(is_arrival(lease.vpd, lease.name, lease.sha256), FILES.c.last_turn == lease.claimed)
         .values(
-            offset=place.offset,
-            line=place.line,
-            position=place.position,
-            warnings=FILES.c.warnings + kept.warned,
-            claimed_until=func.now() + timedelta(seconds=kept.seconds) if kept.seconds else None,
-            status="split" if kept.done else "splitting",
-            records=place.position if kept.done else FILES.c.records,
+            offset=offset.offset,
+            line=offset.line,
+            position=offset.position,
+            warnings=FILES.c.warnings + checkpoint.warned,
+            claimed_until=func.now() + timedelta(seconds=checkpoint.seconds) if checkpoint.seconds else None,
+            status="split" if checkpoint.done else "splitting",
+            records=offset.position if checkpoint.done else FILES.c.records,
         )
         .returning(FILES.c.fates)
     )
@@ -116,30 +116,30 @@ async def keep_place(connection: AsyncConnection, turn: Turn, kept: Kept) -> int
     return None if fates is None else sum(fates.values())
 
 
-async def give_up(connection: AsyncConnection, turn: Turn) -> None:
+async def release(connection: AsyncConnection, lease: SplitLease) -> None:
     """Release the lease, so that another replica can resume from the last checkpoint at once."""
-    mine = is_arrival(turn.vpd, turn.name, turn.sha256) & (FILES.c.last_turn == turn.claimed)
-    await connection.execute(update(FILES).where(mine).values(claimed_until=None))
+    condition = is_arrival(lease.vpd, lease.name, lease.sha256) & (FILES.c.last_turn == lease.claimed)
+    await connection.execute(update(FILES).where(condition).values(claimed_until=None))
 
 
-async def check_again(connection: AsyncConnection, turn: Turn) -> None:
+async def revalidate(connection: AsyncConnection, lease: SplitLease) -> None:
     """Revalidate and restart a file that can no longer be read as it was at admission."""
-    mine = is_arrival(turn.vpd, turn.name, turn.sha256) & FILES.c.status.in_(("ready", "splitting"))
-    await connection.execute(update(FILES).where(mine).values(_ANEW | {"status": "received", "code": "", "reason": ""}))
+    condition = is_arrival(lease.vpd, lease.name, lease.sha256) & FILES.c.status.in_(("ready", "splitting"))
+    await connection.execute(update(FILES).where(condition).values(_RESET_VALUES | {"status": "received", "code": "", "reason": ""}))
 
 
 @dataclass(frozen=True, slots=True)
-class Others:
+class Contention:
     """Whether another file is ready for a turn, and whether another trust is or was recently active."""
 
-    wait: bool
-    at_work: bool
+    others_waiting: bool
+    others_active: bool
 
 
-async def others(connection: AsyncConnection, turn: Turn, vpds: Sequence[str], limits: Limits) -> Others:
+async def check_contention(connection: AsyncConnection, lease: SplitLease, vpds: Sequence[str], limits: InFlightLimits) -> Contention:
     """Return the contention for a file that is being split."""
-    row = (await connection.execute(_OTHERS, _wanted(vpds, limits) | {"of": turn.vpd, "name": turn.name})).one()
-    return Others(row.wait, row.at_work)
+    row = (await connection.execute(_CONTENTION, _claim_params(vpds, limits) | {"of": lease.vpd, "name": lease.name})).one()
+    return Contention(row.wait, row.at_work)
 
 
 async def start_over(connection: AsyncConnection, vpd: str = "", name: str = "") -> None:
@@ -148,65 +148,65 @@ async def start_over(connection: AsyncConnection, vpd: str = "", name: str = "")
     A replica splitting one of them loses its lease. A file restarted by name is no longer bundled, since the lost
     message may have been a bundle and could be lost again.
     """
-    alone = {"bundled": False} if name else {}
+    unbundle = {"bundled": False} if name else {}
     await connection.execute(
         update(FILES)
         .where(FILES.c.status.in_(("splitting", "split")))
         .where(FILES.c.vpd == vpd if vpd else true(), FILES.c.name == name if name else true())
-        .values(_ANEW | {"status": "ready"} | alone)
+        .values(_RESET_VALUES | {"status": "ready"} | unbundle)
     )
 
 
-async def stalled(connection: AsyncConnection, seconds: float) -> list[tuple[str, str]]:
+async def find_stalled(connection: AsyncConnection, seconds: float) -> list[tuple[str, str]]:
     """Return the trust and name of unaccounted files whose last turn was over ``seconds`` ago.
 
     This includes a partly sent file that gets no more turns because its in-flight records have no outcomes.
     """
-    long_ago = func.now() - timedelta(seconds=seconds)
-    free = FILES.c.claimed_until.is_(None) | (FILES.c.claimed_until < func.now())
-    half_sent = (FILES.c.status == "splitting") & free & (FILES.c.code != FileCode.F019) & text(_ON_ITS_WAY)
+    cutoff = func.now() - timedelta(seconds=seconds)
+    unleased = FILES.c.claimed_until.is_(None) | (FILES.c.claimed_until < func.now())
+    half_sent = (FILES.c.status == "splitting") & unleased & (FILES.c.code != FileCode.F019) & text(_HAS_IN_FLIGHT)
     query = select(FILES.c.vpd, FILES.c.name).where(
-        (FILES.c.status == "split") | half_sent, FILES.c.last_turn < long_ago
+        (FILES.c.status == "split") | half_sent, FILES.c.last_turn < cutoff
     )
     return [(row.vpd, row.name) for row in await connection.execute(query)]
 
 
-def _wanted(vpds: Sequence[str], limits: Limits) -> dict[str, object]:
-    limited = {"alone": limits.alone, "among_others": limits.among_others}
-    return {"vpd": list(vpds), "recently": RECENTLY} | limited
+def _claim_params(vpds: Sequence[str], limits: InFlightLimits) -> dict[str, object]:
+    limit_params = {"alone": limits.alone, "among_others": limits.among_others}
+    return {"vpd": list(vpds), "recently": RECENT_ACTIVITY_SECONDS} | limit_params
 
 
-_ON_ITS_WAY: Final = (
+_HAS_IN_FLIGHT: Final = (
     "position > (SELECT coalesce(sum(CAST(value AS bigint)), 0) FROM jsonb_each_text(ingest.files.fates))"
 )
 
-_OURS: Final = "vpd = ANY(CAST(:vpd AS text[]))"
+_IN_TRUSTS: Final = "vpd = ANY(CAST(:vpd AS text[]))"
 
-_AT_WORK: Final = (
-    f"(EXISTS (SELECT FROM ingest.files o WHERE o.vpd <> {{vpd}} AND o.{_OURS} AND o.status IN ('ready', 'splitting')) "
-    f"OR EXISTS (SELECT FROM ingest.files o WHERE o.vpd <> {{vpd}} AND o.{_OURS} "
+_OTHERS_ACTIVE: Final = (
+    f"(EXISTS (SELECT FROM ingest.files o WHERE o.vpd <> {{vpd}} AND o.{_IN_TRUSTS} AND o.status IN ('ready', 'splitting')) "
+    f"OR EXISTS (SELECT FROM ingest.files o WHERE o.vpd <> {{vpd}} AND o.{_IN_TRUSTS} "
     "AND o.last_turn > now() - make_interval(secs => :recently)))"
 )
 
-_MAY: Final = (
-    f"ingest.files f CROSS JOIN LATERAL (SELECT {_AT_WORK.format(vpd='f.vpd')} AS others) besides "
-    f"WHERE f.status IN ('ready', 'splitting') AND f.{_OURS} AND f.code <> '{FileCode.F019}' "
+_CLAIMABLE: Final = (
+    f"ingest.files f CROSS JOIN LATERAL (SELECT {_OTHERS_ACTIVE.format(vpd='f.vpd')} AS others) besides "
+    f"WHERE f.status IN ('ready', 'splitting') AND f.{_IN_TRUSTS} AND f.code <> '{FileCode.F019}' "
     "AND (f.claimed_until IS NULL OR f.claimed_until < now()) "
     "AND f.position - (SELECT coalesce(sum(CAST(value AS bigint)), 0) FROM jsonb_each_text(f.fates)) "
     "<= CASE WHEN others THEN CAST(:among_others AS bigint) ELSE CAST(:alone AS bigint) END "
-    f"* CASE WHEN f.bundled THEN {BUNDLED} ELSE 1 END"
+    f"* CASE WHEN f.bundled THEN {BUNDLED_LIMIT_FACTOR} ELSE 1 END"
 )
 
 # Materialized because, inside a join, the planner may rerun the subquery for each row and lock another file each time.
 _CLAIM: Final = text(
-    f"WITH n AS MATERIALIZED (SELECT vpd, name, sha256, others FROM {_MAY} "
+    f"WITH n AS MATERIALIZED (SELECT vpd, name, sha256, others FROM {_CLAIMABLE} "
     "ORDER BY last_turn NULLS FIRST, vpd, name LIMIT 1 FOR UPDATE OF f SKIP LOCKED) "
     "UPDATE ingest.files f SET status = 'splitting', claimed_until = now() + make_interval(secs => :seconds), "
     "last_turn = clock_timestamp() FROM n "
     "WHERE (f.vpd, f.name, f.sha256) = (n.vpd, n.name, n.sha256) RETURNING f.*, n.others"
 )
 
-_OTHERS: Final = text(
-    f"SELECT EXISTS (SELECT FROM {_MAY} AND (f.vpd, f.name) <> (:of, :name)) AS wait, "
-    f"{_AT_WORK.format(vpd=':of')} AS at_work"
+_CONTENTION: Final = text(
+    f"SELECT EXISTS (SELECT FROM {_CLAIMABLE} AND (f.vpd, f.name) <> (:of, :name)) AS wait, "
+    f"{_OTHERS_ACTIVE.format(vpd=':of')} AS at_work"
 )

@@ -13,7 +13,7 @@ from shared.esr.faults import Fault, RecordCode
 from shared.esr.profile import Profile
 from shared.esr.reader import Record
 
-Detail = Literal["exceptions_only", "every_record", "file_only"]
+ConfirmationDetail = Literal["exceptions_only", "every_record", "file_only"]
 
 TEXT_LENGTH: Final = 200
 CODE_LENGTH: Final = 10
@@ -29,7 +29,7 @@ _MEANINGS: Final = {str(code): code.meaning for kind in (RecordCode, MessageCode
 
 
 @dataclass(frozen=True, slots=True)
-class Verdict:
+class RecordResult:
     """The result reported for one record. ``kind`` is ERROR, WARNING or empty."""
 
     failed: bool
@@ -38,36 +38,36 @@ class Verdict:
     text: str = ""
 
 
-def verdict(record: Record, fate: Fate, code: str) -> Verdict:
+def record_result(record: Record, fate: Fate, code: str) -> RecordResult:
     """Return a record's result. ``code`` is why it was dead-lettered, or empty if unknown."""
     errors = [fault for fault in record.faults if not fault.warning]
     if fate is Fate.DEAD_LETTERED:
-        return _failed(errors[0]) if errors and not code else _given_up(code)
+        return _from_validation_error(errors[0]) if errors and not code else _from_dead_letter_code(code)
     if fate in _PARKED:
         reason: Code = _PARKED[fate]
-        return Verdict(True, "ERROR", reason, reason.meaning)
+        return RecordResult(True, "ERROR", reason, reason.meaning)
     if record.faults:
         first = record.faults[0]
-        return Verdict(False, "WARNING", first.code, first.text)
-    return Verdict(False)
+        return RecordResult(False, "WARNING", first.code, first.text)
+    return RecordResult(False)
 
 
-def _failed(fault: Fault) -> Verdict:
-    return Verdict(True, "ERROR", fault.code, fault.text)
+def _from_validation_error(fault: Fault) -> RecordResult:
+    return RecordResult(True, "ERROR", fault.code, fault.text)
 
 
-def _given_up(code: str) -> Verdict:
+def _from_dead_letter_code(code: str) -> RecordResult:
     known = code if len(code) <= CODE_LENGTH and code in _MEANINGS else str(MessageCode.UNEXPECTED)
-    return Verdict(True, "ERROR", known, _MEANINGS[known])
+    return RecordResult(True, "ERROR", known, _MEANINGS[known])
 
 
-def details(
+def build_details(
     profile: Profile,
     records: Iterable[Record],
-    fate_of: Callable[[int], Fate],
+    outcome_of: Callable[[int], Fate],
     codes: Mapping[int, str],
-    detail: Detail,
-) -> Iterator[tuple[Verdict, dict[str, str]]]:
+    detail: ConfirmationDetail,
+) -> Iterator[tuple[RecordResult, dict[str, str]]]:
     """Yield the result and the CFD columns of each record to report, in file order.
 
     ``outcome_of`` takes a line number. ``file_only`` yields nothing, ``exceptions_only`` yields failures and warnings,
@@ -76,29 +76,29 @@ def details(
     if detail == "file_only":
         return
     for record in records:
-        said = verdict(record, fate_of(record.line), codes.get(record.line, ""))
-        if said.kind or detail == "every_record":
-            yield said, _columns(profile, record, said)
+        result = record_result(record, outcome_of(record.line), codes.get(record.line, ""))
+        if result.kind or detail == "every_record":
+            yield result, _columns(profile, record, result)
 
 
-def _columns(profile: Profile, record: Record, said: Verdict) -> dict[str, str]:
+def _columns(profile: Profile, record: Record, result: RecordResult) -> dict[str, str]:
     layout = profile.records.get(record.code)
     key = record.fields.get(layout.key[0], "") if layout and layout.key else ""
     columns = {
         "record_position": str(record.position),
         "confirmed_record_type": record.code,
-        "echoed_reference": writable(profile, key)[:REFERENCE_LENGTH] or f"line {record.line}",
-        "load_status": "FAIL" if said.failed else "SUCCESS",
-        "message_type": said.kind,
-        "message_code": said.code,
-        "message_text": writable(profile, said.text)[:TEXT_LENGTH],
-        "person_id": writable(profile, record.fields.get("person_id", ""))[:30],
+        "echoed_reference": sanitise_text(profile, key)[:REFERENCE_LENGTH] or f"line {record.line}",
+        "load_status": "FAIL" if result.failed else "SUCCESS",
+        "message_type": result.kind,
+        "message_code": result.code,
+        "message_text": sanitise_text(profile, result.text)[:TEXT_LENGTH],
+        "person_id": sanitise_text(profile, record.fields.get("person_id", ""))[:30],
     }
     return {name: value for name, value in columns.items() if value.strip()}
 
 
-def writable(profile: Profile, value: str) -> str:
+def sanitise_text(profile: Profile, value: str) -> str:
     """Replace every character that the profile's files cannot contain."""
-    barred = f"\0\r\n\ufffd{profile.delimiter}"
-    kept = "".join("?" if one in barred or "\x7f" < one < "\xa0" else one for one in value)  # controls, too
-    return kept.encode(profile.encoding, "replace").decode(profile.encoding).strip()
+    forbidden = f"\0\r\n\ufffd{profile.delimiter}"
+    cleaned = "".join("?" if char in forbidden or "\x7f" < char < "\xa0" else char for char in value)  # controls, too
+    return cleaned.encode(profile.encoding, "replace").decode(profile.encoding).strip()

@@ -10,18 +10,18 @@ from sqlalchemy import Row, func, select, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.domain import FEED, snapshot_moment
+from services.ingest.domain import FEED_STREAM, next_snapshot_time
 from services.ingest.schema import FILES, REQUESTS
 from services.ingest.store import lock_trust
 from shared import events
 from shared.db.conditions import one_of
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.errors import BridgeError, DecisionError
 from shared.esr.contract import prove_file
 from shared.esr.profile import Profile
 from shared.esr.specification.layout import Kind
 from shared.esr.writer import REQUEST_NUMBER, write_file
-from shared.files import put_file
+from shared.files import write_atomically
 from shared.service.credentials import describe_credential
 
 log = structlog.get_logger(__name__)
@@ -33,15 +33,15 @@ class FileActionError(DecisionError):
     code = "FILE_ACTION"
 
 
-class Requests:
+class FullFileRequester:
     """Writes and delivers snapshot requests."""
 
-    def __init__(self, work: Work, profiles: Mapping[str, Profile], files: Path) -> None:
+    def __init__(self, work: UnitOfWorkFactory, profiles: Mapping[str, Profile], files: Path) -> None:
         self._work = work
         self._profiles = profiles
         self._files = files
 
-    async def ask(self, vpd: str, who: str, why: str) -> dict[str, Any]:
+    async def request(self, vpd: str, who: str, why: str) -> dict[str, Any]:
         """Record a request for a full file and return it. Idempotent for the same snapshot time.
 
         Raises FileActionError if the trust's profile has no request file.
@@ -51,24 +51,24 @@ class Requests:
         if profile is None or kind is None:
             raise FileActionError(f"trust {vpd} is not served here, or its profile has no request for a full file")
         now = self._work.clock.now()
-        async with self._work.unit() as unit:
-            await lock_trust(unit.connection, vpd)
-            as_at = snapshot_moment(now.replace(tzinfo=None), await _last_window_end(unit.connection, vpd))
+        async with self._work.unit() as uow:
+            await lock_trust(uow.connection, vpd)
+            as_at = next_snapshot_time(now.replace(tzinfo=None), await _last_window_end(uow.connection, vpd))
             name = profile.file_name(vpd, kind.code, as_at.date(), REQUEST_NUMBER)
             row = insert(REQUESTS).values(vpd=vpd, as_at=as_at, name=name, asked_at=now, who=who, why=why)
-            noted = await unit.connection.execute(row.on_conflict_do_nothing())
-            if noted.rowcount:
+            inserted = await uow.connection.execute(row.on_conflict_do_nothing())
+            if inserted.rowcount:
                 cause = events.Cause("", name, 0)
-                unit.emit(
+                uow.emit(
                     events.SnapshotRequested(vpd=vpd, cause=cause, status="requested", as_at=as_at.isoformat()), name
                 )
                 log.info("full file requested", vpd=vpd, file=name)
         return {"vpd": vpd, "file": name, "as_at": as_at.isoformat()}
 
-    async def on_break(self, vpd: str) -> None:
+    async def on_window_gap(self, vpd: str) -> None:
         """Request a full file after a gap between windows, if the profile says to. Otherwise an operator decides."""
         if self._profiles[vpd].control.window.on_break == "hold_and_request_full":
-            await self.ask(vpd, "ingest", "a file's window does not begin where the last one ended (F008)")
+            await self.request(vpd, "ingest", "a file's window does not begin where the last one ended (F008)")
 
     async def deliver(self) -> int:
         """Deliver recorded requests to the folders ESR collects from, and return their number.
@@ -80,9 +80,9 @@ class Requests:
         failed: list[BridgeError] = []
         for row in ready:
             try:
-                content = self._content(row)
+                content = self._render(row)
                 prove_file(self._profiles[row.vpd], row.name, content, vpd=row.vpd)
-                put_file(self._files / row.vpd / "to-esr" / row.name, content)
+                write_atomically(self._files / row.vpd / "to-esr" / row.name, content)
             except BridgeError as error:
                 failed.append(error)
                 continue
@@ -96,7 +96,7 @@ class Requests:
             raise failed[0]
         return len(ready)
 
-    def _content(self, row: Row[*tuple[Any, ...]]) -> bytes:
+    def _render(self, row: Row[*tuple[Any, ...]]) -> bytes:
         profile = self._profiles[row.vpd]
         kind = request_kind(profile)
         if kind is None:
@@ -116,10 +116,10 @@ class Requests:
 
 def request_kind(profile: Profile) -> Kind | None:
     """Return the kind of file that requests a full file, or None if the profile has none."""
-    return next((one for one in profile.kinds.values() if one.mode == "request" and one.flow == "lms_to_esr"), None)
+    return next((candidate for candidate in profile.kinds.values() if candidate.mode == "request" and candidate.flow == "lms_to_esr"), None)
 
 
-async def listing(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
+async def list_requests(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
     """Return the requests of a trust, the newest first."""
     query = select(REQUESTS).where(REQUESTS.c.vpd == vpd).order_by(REQUESTS.c.as_at.desc())
     return [
@@ -138,10 +138,10 @@ async def listing(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]
 async def _last_window_end(connection: AsyncConnection, vpd: str) -> datetime | None:
     """Return the end of the newest window among applied and waiting files."""
     query = select(func.max(FILES.c.current_run)).where(
-        FILES.c.vpd == vpd, FILES.c.stream == FEED, FILES.c.status != "quarantined"
+        FILES.c.vpd == vpd, FILES.c.stream == FEED_STREAM, FILES.c.status != "quarantined"
     )
-    found: datetime | None = await connection.scalar(query)
-    return found
+    window_end: datetime | None = await connection.scalar(query)
+    return window_end
 
 
 async def _undelivered(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[Row[*tuple[Any, ...]]]:

@@ -5,18 +5,18 @@ from time import monotonic
 from fastapi import APIRouter, HTTPException
 
 from services.outbound.accounts import desk, guard
-from services.outbound.accounts.desk import AccountDesk
+from services.outbound.accounts.desk import AccountCommands
 from services.outbound.lms import refused, standing
 from services.outbound.reconcile import Reconciler
 from shared.contracts import accounts as contract
 from shared.contracts.base import RevealQuery
-from shared.db.engine import Reader
-from shared.db.unit import Work
+from shared.db.engine import TrustReader
+from shared.db.unit import UnitOfWorkFactory
 from shared.json_types import Json
 from shared.service.routing import Vpd, handle
 
 
-def make_people_router(work: Work, reader: Reader, reconciler: Reconciler) -> APIRouter:
+def make_people_router(work: UnitOfWorkFactory, reader: TrustReader, reconciler: Reconciler) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["accounts"])
     _add_accounts(router, work, reader)
@@ -25,17 +25,17 @@ def make_people_router(work: Work, reader: Reader, reconciler: Reconciler) -> AP
     return router
 
 
-def _add_accounts(router: APIRouter, work: Work, reader: Reader) -> None:
+def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader) -> None:
     @handle(router, contract.LIST_MATCHES)
     async def list_matches(vpd: Vpd, query: RevealQuery) -> list[Json]:
         """List the people whose account is uncertain, with the candidates. Personal values need ``reveal``."""
         async with reader.trust(vpd) as connection:
-            return await desk.open_matches(connection, vpd, reveal=query.reveal)
+            return await desk.list_open_matches(connection, vpd, reveal=query.reveal)
 
     @handle(router, contract.DECIDE_MATCH, refusal_code=False)
     async def decide_match(vpd: Vpd, person_id: str, body: contract.MatchDecision) -> Json:
         """Link an account, create a new one, or undo a link. 409 if the match's state does not allow that."""
-        return await AccountDesk(work, body.who).decide(vpd, person_id, body.decision, body.why, body.lms_id)
+        return await AccountCommands(work, body.who).decide_match(vpd, person_id, body.decision, body.why, body.lms_id)
 
     @handle(router, contract.LIST_DECISIONS)
     async def list_decisions(vpd: Vpd, query: contract.DecisionQuery) -> list[Json]:
@@ -44,7 +44,7 @@ def _add_accounts(router: APIRouter, work: Work, reader: Reader) -> None:
         ``accounts`` lists only decisions on matches.
         """
         async with reader.trust(vpd) as connection:
-            return await desk.decisions(
+            return await desk.list_decisions(
                 connection, vpd, query.subject, accounts=query.accounts, after=query.after, limit=query.limit
             )
 
@@ -55,24 +55,24 @@ def _add_accounts(router: APIRouter, work: Work, reader: Reader) -> None:
         ``warnings`` lists instead the accounts that have a substitute for a value that the LMS would refuse.
         """
         async with reader.trust(vpd) as connection:
-            return await desk.waiting(connection, vpd, query.after, query.limit, warnings=query.warnings)
+            return await desk.list_pending_accounts(connection, vpd, query.after, query.limit, warnings=query.warnings)
 
     @handle(router, contract.GET_ACCOUNT)
     async def get_account(vpd: Vpd, person_id: str) -> Json:
         """Show the status of a person's account."""
         async with reader.trust(vpd) as connection:
-            account = await desk.account(connection, vpd, person_id)
+            account = await desk.get_account_status(connection, vpd, person_id)
         if account is None:
             raise HTTPException(404, "no account is kept for this person")
         return account
 
 
-def _add_suspensions(router: APIRouter, work: Work, reader: Reader, reconciler: Reconciler) -> None:
+def _add_suspensions(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, reconciler: Reconciler) -> None:
     @handle(router, contract.LIST_GUARD_DAYS)
     async def list_guard_days(vpd: Vpd) -> list[Json]:
         """List the days on which suspensions were held."""
         async with reader.trust(vpd) as connection:
-            return await desk.guards(connection, vpd)
+            return await desk.list_guard_days(connection, vpd)
 
     @handle(router, contract.GET_SUSPENSIONS)
     async def get_suspensions(vpd: Vpd, query: contract.SuspensionQuery) -> Json:
@@ -80,20 +80,20 @@ def _add_suspensions(router: APIRouter, work: Work, reader: Reader, reconciler: 
         _require_trust(reconciler, vpd)
         policy = reconciler.trusts[vpd].trust.accounts
         async with reader.trust(vpd) as connection:
-            return await guard.waiting(connection, vpd, work.clock.today(), policy, query.limit)
+            return await guard.describe_pending(connection, vpd, work.clock.today(), policy, query.limit)
 
     @handle(router, contract.RELEASE_SUSPENSIONS, refusal_code=False)
     async def release_suspensions(vpd: Vpd, body: contract.SuspensionDecision) -> Json:
         """Release the held suspensions. 409 if their number is not the expected one."""
-        return await AccountDesk(work, body.who).release(vpd, body.expected, body.why)
+        return await AccountCommands(work, body.who).release_suspensions(vpd, body.expected, body.why)
 
     @handle(router, contract.REFUSE_SUSPENSIONS, refusal_code=False)
     async def refuse_suspensions(vpd: Vpd, body: contract.SuspensionDecision) -> Json:
         """Record that the suspensions must stay held. 409 if their number is not the expected one."""
-        return await AccountDesk(work, body.who).refuse(vpd, body.expected, body.why)
+        return await AccountCommands(work, body.who).refuse_suspensions(vpd, body.expected, body.why)
 
 
-def _add_lms(router: APIRouter, work: Work, reader: Reader, reconciler: Reconciler) -> None:
+def _add_lms(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, reconciler: Reconciler) -> None:
     @handle(router, contract.GET_LMS_STATUS)
     async def get_lms_status(vpd: Vpd) -> Json:
         """Show whether calls to the LMS are paused, and what needs fixing in its set-up."""
@@ -101,7 +101,7 @@ def _add_lms(router: APIRouter, work: Work, reader: Reader, reconciler: Reconcil
         async with reader.trust(vpd) as connection:
             state = (await standing.load(connection, [vpd]))[vpd]
         return {
-            "waits": not state.circuit.lets_through(monotonic()),
+            "waits": not state.circuit.allows_calls(monotonic()),
             "code": state.circuit.code,
             "failures": state.circuit.failures,
             "findings": [{"code": finding.code, "sentence": finding.sentence} for finding in state.findings],
@@ -112,8 +112,8 @@ def _add_lms(router: APIRouter, work: Work, reader: Reader, reconciler: Reconcil
         """End the backoff and retry everything that the LMS refused, for example after its set-up was fixed."""
         _require_trust(reconciler, vpd)
         async with work.engine.begin() as connection:
-            await standing.end_pause(connection, vpd)
-            await refused.try_all(connection, vpd)
+            await standing.end_backoff(connection, vpd)
+            await refused.retry_all(connection, vpd)
         return {"vpd": vpd}
 
 

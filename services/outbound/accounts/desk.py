@@ -7,79 +7,79 @@ from sqlalchemy import RowMapping, and_, exists, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts import guard, matches
-from services.outbound.accounts.linking import NO_CAUSE, TAKEN
-from services.outbound.accounts.matches import Decision, Held
-from services.outbound.accounts.matching import plain
+from services.outbound.accounts.linking import NO_CAUSE, CONFLICT_REASONS
+from services.outbound.accounts.matches import AuditedDecision, StoredMatch
+from services.outbound.accounts.matching import normalise_name
 from services.outbound.schema import ACCOUNTS, DECISIONS, GUARDS
-from shared.choices import MOST_ROWS
-from shared.db.unit import Work
+from shared.choices import MAX_ROWS
+from shared.db.unit import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.events import PersonLinked
 from shared.lms.writer_port import Candidate
 from shared.service.credentials import describe_credential
 
-Verdict = Literal["link", "new", "undo"]
-VERDICTS: Final[tuple[Verdict, ...]] = get_args(Verdict)
+MatchVerdict = Literal["link", "new", "undo"]
+VERDICTS: Final[tuple[MatchVerdict, ...]] = get_args(MatchVerdict)
 
-LISTED: Final = MOST_ROWS
+MAX_LISTED: Final = MAX_ROWS
 _HIDDEN: Final = "***"
 
 
-class AccountDesk:
+class AccountCommands:
     """Carries out and audits an operator's decisions."""
 
-    def __init__(self, work: Work, who: str) -> None:
+    def __init__(self, work: UnitOfWorkFactory, who: str) -> None:
         self._work = work
         self._who = who
 
-    async def decide(self, vpd: str, person_id: str, verdict: Verdict, why: str, lms_id: str = "") -> dict[str, Any]:
+    async def decide_match(self, vpd: str, person_id: str, verdict: MatchVerdict, why: str, lms_id: str = "") -> dict[str, Any]:
         """Decide which account belongs to a person.
 
         ``link``: the candidate ``lms_id`` is theirs. ``new``: none is, so they get a new one. ``undo``: the linked
         account is not theirs, so it gets its former idnumber back and the match is reopened. Raises DecisionError if
         the decision is not possible.
         """
-        async with self._work.unit() as unit:
-            on_record = (await matches.held(unit.connection, vpd, [person_id])).get(person_id)
-            if on_record is None:
+        async with self._work.unit() as uow:
+            stored = (await matches.load_matches(uow.connection, vpd, [person_id])).get(person_id)
+            if stored is None:
                 raise DecisionError("nothing is to be decided about this person's account")
-            changed = _changed(on_record, verdict, lms_id)
-            if changed.lms_id and changed.lms_id != on_record.lms_id:
-                owner = (await matches.taken(unit.connection, vpd, [lms_id])).get(lms_id)
+            changed = _apply_verdict(stored, verdict, lms_id)
+            if changed.lms_id and changed.lms_id != stored.lms_id:
+                owner = (await matches.find_owners(uow.connection, vpd, [lms_id])).get(lms_id)
                 if owner not in (None, person_id):
                     raise DecisionError(f"this account is linked to person {owner}; undo that first")
             now = self._work.clock.now()
-            await matches.change(unit.connection, vpd, changed, now)
+            await matches.update_match(uow.connection, vpd, changed, now)
             state = "asked" if verdict == "undo" else changed.state
-            if verdict == "new" and on_record.reason in TAKEN.values():
+            if verdict == "new" and stored.reason in CONFLICT_REASONS.values():
                 state = "own"  # the desired user name or e-mail address belongs to someone else
-            forget = verdict == "undo" or on_record.reason == "account-gone"
-            await matches.set_account(unit.connection, vpd, person_id, state, forget=forget)
-            decision = Decision(person_id, verdict, self._who, why, {"lms_id": lms_id or on_record.lms_id})
-            await matches.decided(unit.connection, vpd, decision, now)
+            reset = verdict == "undo" or stored.reason == "account-gone"
+            await matches.requeue_account(uow.connection, vpd, person_id, state, reset=reset)
+            decision = AuditedDecision(person_id, verdict, self._who, why, {"lms_id": lms_id or stored.lms_id})
+            await matches.record_decision(uow.connection, vpd, decision, now)
             if verdict == "link":
                 linked = PersonLinked(
-                    vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=on_record.revision, decided_by="operator"
+                    vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=stored.revision, decided_by="operator"
                 )
-                unit.emit(linked, person_id, on_record.revision, lms_id)
+                uow.emit(linked, person_id, stored.revision, lms_id)
         return {"person_id": person_id, "decision": verdict, "state": changed.state}
 
-    async def release(self, vpd: str, expected: int, why: str) -> dict[str, Any]:
+    async def release_suspensions(self, vpd: str, expected: int, why: str) -> dict[str, Any]:
         """Release the held suspensions. Raises DecisionError if their number is no longer ``expected``."""
-        async with self._work.unit() as unit:
+        async with self._work.unit() as uow:
             day = self._work.clock.today()
-            released = await guard.release(unit, vpd, day, expected=expected, who=self._who, why=why)
+            released = await guard.release(uow, vpd, day, expected=expected, who=self._who, why=why)
         return {"released": released}
 
-    async def refuse(self, vpd: str, expected: int, why: str) -> dict[str, Any]:
+    async def refuse_suspensions(self, vpd: str, expected: int, why: str) -> dict[str, Any]:
         """Record that the held suspensions must stay held. Raises DecisionError."""
-        async with self._work.unit() as unit:
+        async with self._work.unit() as uow:
             day = self._work.clock.today()
-            await guard.refuse(unit, vpd, day, expected=expected, who=self._who, why=why)
+            await guard.refuse(uow, vpd, day, expected=expected, who=self._who, why=why)
         return {"refused": expected}
 
 
-def _changed(row: Held, verdict: Verdict, lms_id: str) -> Held:
+def _apply_verdict(row: StoredMatch, verdict: MatchVerdict, lms_id: str) -> StoredMatch:
     if verdict == "undo":
         if row.state != "linked":
             raise DecisionError("no account is linked to this person")
@@ -87,7 +87,7 @@ def _changed(row: Held, verdict: Verdict, lms_id: str) -> Held:
     if row.state != "asked":
         raise DecisionError(f"this has been decided: {row.state}; undo it first")
     if verdict == "new":
-        others = tuple({*row.excluded, *(one.lms_id for one in row.candidates)})
+        others = tuple({*row.excluded, *(option.lms_id for option in row.candidates)})
         return replace(row, state="new", reason="decided", excluded=others)
     candidate = row.candidate(lms_id)
     if candidate is None:
@@ -95,42 +95,42 @@ def _changed(row: Held, verdict: Verdict, lms_id: str) -> Held:
     return replace(row, state="linked", reason="decided", lms_id=lms_id, idnumber_before=candidate.idnumber)
 
 
-async def open_matches(connection: AsyncConnection, vpd: str, *, reveal: bool) -> list[dict[str, Any]]:
+async def list_open_matches(connection: AsyncConnection, vpd: str, *, reveal: bool) -> list[dict[str, Any]]:
     """Return the matches waiting for an operator, each with its candidate accounts.
 
     Personal values are masked unless ``reveal``. Whether they agree with the person's is always shown.
     """
-    asked = await matches.by_state(connection, vpd, "asked", LISTED)
+    pending = await matches.list_by_state(connection, vpd, "asked", MAX_LISTED)
     query = select(ACCOUNTS.c.person_id, ACCOUNTS.c.person).where(
-        ACCOUNTS.c.vpd == vpd, ACCOUNTS.c.person_id.in_([one.person_id for one in asked])
+        ACCOUNTS.c.vpd == vpd, ACCOUNTS.c.person_id.in_([match.person_id for match in pending])
     )
     people = {row.person_id: dict(row.person) for row in await connection.execute(query)}
     return [
         {
-            "person_id": one.person_id,
-            "reason": one.reason,
-            "person": _person(people.get(one.person_id, {}), reveal=reveal),
-            "candidates": [_candidate(found, people.get(one.person_id, {}), reveal=reveal) for found in one.candidates],
-            "excluded": list(one.excluded),
+            "person_id": match.person_id,
+            "reason": match.reason,
+            "person": _person_json(people.get(match.person_id, {}), reveal=reveal),
+            "candidates": [_candidate_json(candidate, people.get(match.person_id, {}), reveal=reveal) for candidate in match.candidates],
+            "excluded": list(match.excluded),
         }
-        for one in asked
+        for match in pending
     ]
 
 
-async def open_questions(connection: AsyncConnection, vpd: str) -> dict[str, int]:
+async def count_pending_decisions(connection: AsyncConnection, vpd: str) -> dict[str, int]:
     """Return how many decisions of each kind wait for an operator: ``matches`` and ``suspensions``."""
     matches = int(await connection.scalar(_QUESTIONS, {"vpd": vpd}) or 0)
-    return {"matches": matches, "suspensions": await guard.still_held(connection, vpd)}
+    return {"matches": matches, "suspensions": await guard.count_held(connection, vpd)}
 
 
-async def decisions(
+async def list_decisions(
     connection: AsyncConnection,
     vpd: str,
     subject: str = "",
     *,
     accounts: bool = False,
     after: int = 0,
-    limit: int = LISTED,
+    limit: int = MAX_LISTED,
 ) -> list[dict[str, Any]]:
     """Return a page of decisions, newest first, for one person, for ``suspensions``, or for all.
 
@@ -139,13 +139,13 @@ async def decisions(
     """
     newer = DECISIONS.alias()
     same = (newer.c.vpd == DECISIONS.c.vpd) & (newer.c.subject == DECISIONS.c.subject)
-    since = exists().where(same, newer.c.number > DECISIONS.c.number, newer.c.decision.in_(VERDICTS))
-    of_accounts = DECISIONS.c.decision.in_(VERDICTS)
-    asked = [DECISIONS.c.vpd == vpd]
-    asked += [DECISIONS.c.subject == subject] if subject else []
-    asked += [of_accounts] if accounts else []
-    asked += [DECISIONS.c.number < after] if after else []
-    query = select(DECISIONS, and_(of_accounts, ~since).label("stands")).where(*asked)
+    superseded = exists().where(same, newer.c.number > DECISIONS.c.number, newer.c.decision.in_(VERDICTS))
+    is_match_decision = DECISIONS.c.decision.in_(VERDICTS)
+    conditions = [DECISIONS.c.vpd == vpd]
+    conditions += [DECISIONS.c.subject == subject] if subject else []
+    conditions += [is_match_decision] if accounts else []
+    conditions += [DECISIONS.c.number < after] if after else []
+    query = select(DECISIONS, and_(is_match_decision, ~superseded).label("stands")).where(*conditions)
     return [
         {
             "number": row.number,
@@ -162,11 +162,11 @@ async def decisions(
     ]
 
 
-async def guards(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
+async def list_guard_days(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
     """Return the days on which suspensions were held, newest first. ``waiting`` counts those still held."""
-    query = select(GUARDS).where(GUARDS.c.vpd == vpd).order_by(GUARDS.c.day.desc()).limit(LISTED)
+    query = select(GUARDS).where(GUARDS.c.vpd == vpd).order_by(GUARDS.c.day.desc()).limit(MAX_LISTED)
     rows = (await connection.execute(query)).all()
-    held = await guard.still_held(connection, vpd)
+    held = await guard.count_held(connection, vpd)
     newest = next((row.day for row in rows if row.released_at is None), None)
     return [
         {
@@ -181,15 +181,15 @@ async def guards(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
     ]
 
 
-async def account(connection: AsyncConnection, vpd: str, person_id: str) -> dict[str, Any] | None:
+async def get_account_status(connection: AsyncConnection, vpd: str, person_id: str) -> dict[str, Any] | None:
     """Return an account's status as keys, states and codes, without personal values."""
-    found = await connection.execute(_ACCOUNT, {"vpd": vpd, "person_id": person_id})
-    row = found.mappings().one_or_none()
-    return None if row is None else _told(row)
+    result = await connection.execute(_ACCOUNT, {"vpd": vpd, "person_id": person_id})
+    row = result.mappings().one_or_none()
+    return None if row is None else _status_json(row)
 
 
-async def waiting(
-    connection: AsyncConnection, vpd: str, after: str = "", limit: int = LISTED, *, warnings: bool = False
+async def list_pending_accounts(
+    connection: AsyncConnection, vpd: str, after: str = "", limit: int = MAX_LISTED, *, warnings: bool = False
 ) -> list[dict[str, Any]]:
     """Return the status of accounts that are not created or were refused, by person ID.
 
@@ -198,33 +198,33 @@ async def waiting(
     rows = await connection.execute(
         _WITH_WARNINGS if warnings else _WAITING, {"vpd": vpd, "after": after, "limit": limit}
     )
-    return [_told(row) for row in rows.mappings()]
+    return [_status_json(row) for row in rows.mappings()]
 
 
-def _told(row: RowMapping) -> dict[str, Any]:
+def _status_json(row: RowMapping) -> dict[str, Any]:
     return {**row, "closes_on": row["closes_on"].isoformat() if row["closes_on"] else None}
 
 
-def _person(person: dict[str, Any], *, reveal: bool) -> dict[str, str]:
+def _person_json(person: dict[str, Any], *, reveal: bool) -> dict[str, str]:
     names = ("first_name", "last_name", "birth_date", "email", "employee_number")
     return {name: person.get(name, "") if reveal else _mask(person.get(name, "")) for name in names}
 
 
-def _candidate(found: Candidate, person: dict[str, Any], *, reveal: bool) -> dict[str, Any]:
-    told = {
-        "first_name": found.first_name,
-        "last_name": found.last_name,
-        "email": found.email,
-        "username": found.username,
-        **found.fields,
+def _candidate_json(candidate: Candidate, person: dict[str, Any], *, reveal: bool) -> dict[str, Any]:
+    values = {
+        "first_name": candidate.first_name,
+        "last_name": candidate.last_name,
+        "email": candidate.email,
+        "username": candidate.username,
+        **candidate.fields,
     }
     return {
-        "lms_id": found.lms_id,
-        "idnumber": found.idnumber,
-        "suspended": found.suspended,
+        "lms_id": candidate.lms_id,
+        "idnumber": candidate.idnumber,
+        "suspended": candidate.suspended,
         "agrees": [name for name in ("first_name", "last_name", "email")
-                   if plain(str(person.get(name, ""))) == plain(told[name]) != ""],
-        "account": {name: value if reveal else _mask(value) for name, value in told.items()},
+                   if normalise_name(str(person.get(name, ""))) == normalise_name(values[name]) != ""],
+        "account": {name: value if reveal else _mask(value) for name, value in values.items()},
     }  # fmt: skip
 
 

@@ -27,17 +27,17 @@ from shared.network.tls import (
     get_shared_ssl_context,
 )
 
-ASKED_AT_ONCE: Final = 50
+SEARCH_BATCH_SIZE: Final = 50
 """Employee numbers in one search."""
 
-_THIS_MACHINE: Final = ("localhost", "127.0.0.1", "::1")
+_LOOPBACK_HOSTS: Final = ("localhost", "127.0.0.1", "::1")
 
 _ACCOUNT_CONTROL: Final = "userAccountControl"
 _ACCOUNT_DISABLED_FLAG: Final = 0x2
 
 _INCOMPLETE: Final = {
     RESULT_REFERRAL: "refers to another server, which is not followed; set 'url' and 'base' to where the people are",
-    RESULT_SIZE_LIMIT_EXCEEDED: f"cut the search short at its size limit; allow at least {2 * ASKED_AT_ONCE} entries",
+    RESULT_SIZE_LIMIT_EXCEEDED: f"cut the search short at its size limit; allow at least {2 * SEARCH_BATCH_SIZE} entries",
     RESULT_TIME_LIMIT_EXCEEDED: "cut the search short at its time limit; index the attribute in 'search'",
 }
 """Results for which ldap3 raises nothing, although entries may be missing."""
@@ -54,11 +54,11 @@ class Directory:
         if address.scheme not in ("ldap", "ldaps") or not address.hostname:
             raise ConfigurationError("directory.url is not an address such as ldaps://directory.example")
         self._secured = address.scheme == "ldaps"
-        self._local = address.hostname in _THIS_MACHINE
+        self._local = address.hostname in _LOOPBACK_HOSTS
         self._host, self._port = address.hostname, address.port
         _Tls(settings.ca_file)  # an unusable file is refused at once
 
-    async def names(self, employee_numbers: Sequence[str]) -> dict[str, str]:
+    async def find_usernames(self, employee_numbers: Sequence[str]) -> dict[str, str]:
         """Return user names by employee number, omitting unknown or duplicated numbers.
 
         Raises DirectoryUnavailableError.
@@ -69,20 +69,20 @@ class Directory:
     def _search(self, numbers: Sequence[str]) -> dict[str, str]:
         tls = _Tls(self._settings.ca_file)
         try:
-            found: dict[str, set[str]] = {}
-            with self._connected(tls) as connection:
-                for first in range(0, len(numbers), ASKED_AT_ONCE):
-                    self._collect(connection, numbers[first : first + ASKED_AT_ONCE], found)
+            usernames: dict[str, set[str]] = {}
+            with self._connect(tls) as connection:
+                for first in range(0, len(numbers), SEARCH_BATCH_SIZE):
+                    self._collect(connection, numbers[first : first + SEARCH_BATCH_SIZE], usernames)
         except (LDAPException, OSError) as error:
             # The library's error text may contain the search values.
             cause = tls.failure or error
             finding = UNTRUSTED_FINDING if find_verification_error(cause) else ""
             message = f"the directory did not answer ({describe_failure(cause)})"
             raise DirectoryUnavailableError(message, finding=finding) from None
-        return {number: next(iter(names)) for number, names in found.items() if len(names) == 1}
+        return {number: next(iter(names)) for number, names in usernames.items() if len(names) == 1}
 
     @contextmanager
-    def _connected(self, tls: "_Tls") -> Iterator[ldap3.Connection]:
+    def _connect(self, tls: "_Tls") -> Iterator[ldap3.Connection]:
         settings = self._settings
         # Made each time: ldap3 remembers an address that failed, and would then fail without trying or saying why.
         server = ldap3.Server(
@@ -114,21 +114,21 @@ class Directory:
             if connection.socket is not None:  # the library leaves it open when nobody answered
                 connection.socket.close()
 
-    def _collect(self, connection: ldap3.Connection, numbers: Sequence[str], found: dict[str, set[str]]) -> None:
+    def _collect(self, connection: ldap3.Connection, numbers: Sequence[str], usernames: dict[str, set[str]]) -> None:
         attribute, search = self._settings.attribute, self._settings.search
-        either = "".join(f"({search}={escape_filter_chars(number)})" for number in numbers)
-        query = f"(&(|{either}){self._settings.filter or ''})"
+        alternatives = "".join(f"({search}={escape_filter_chars(number)})" for number in numbers)
+        query = f"(&(|{alternatives}){self._settings.filter or ''})"
         connection.search(self._settings.base, query, attributes=[attribute, search, _ACCOUNT_CONTROL])
         _require_success(connection)
-        asked = {number.casefold(): number for number in numbers}
+        requested = {number.casefold(): number for number in numbers}
         for entry in connection.response or ():
-            held = entry.get("attributes", {})
-            if self._settings.filter is None and _is_disabled(held):
+            attributes = entry.get("attributes", {})
+            if self._settings.filter is None and _is_disabled(attributes):
                 continue
-            names = _texts(held.get(attribute))
-            for number in _texts(held.get(search)):
-                if number.casefold() in asked and names:
-                    found.setdefault(asked[number.casefold()], set()).add(names[0])
+            names = _as_strings(attributes.get(attribute))
+            for number in _as_strings(attributes.get(search)):
+                if number.casefold() in requested and names:
+                    usernames.setdefault(requested[number.casefold()], set()).add(names[0])
 
 
 def _require_success(connection: ldap3.Connection) -> None:
@@ -144,7 +144,7 @@ def _is_disabled(attributes: Mapping[str, Any]) -> bool:
     It is tested here, not in the search: a server that does not know the attribute evaluates the usual filter, and its
     negation too, as undefined, and would return nobody.
     """
-    values = _texts(attributes.get(_ACCOUNT_CONTROL))
+    values = _as_strings(attributes.get(_ACCOUNT_CONTROL))
     return any(value.isdecimal() and int(value) & _ACCOUNT_DISABLED_FLAG for value in values)
 
 
@@ -171,6 +171,6 @@ class _Tls(ldap3.Tls):
         return get_shared_ssl_context() if self._ca_file is None else create_ssl_context(self._ca_file)
 
 
-def _texts(value: Any) -> list[str]:  # noqa: ANN401 - whatever the directory's schema makes of it
-    several = value if isinstance(value, list) else [value]
-    return [str(one) for one in several if one not in (None, "")]
+def _as_strings(value: Any) -> list[str]:  # noqa: ANN401 - whatever the directory's schema makes of it
+    values = value if isinstance(value, list) else [value]
+    return [str(item) for item in values if item not in (None, "")]

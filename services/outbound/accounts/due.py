@@ -13,11 +13,11 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.gates import ACCOUNT_GATE, GATE
+from services.outbound.gates import ACCOUNT_BARRIER, FILE_BARRIER
 from shared.events import Person
 from shared.lms.writer_port import Account
 
-CLOSING: Final = (
+UNRELEASED_SUSPENSION: Final = (
     "{row}.closes_on <= :day AND {row}.seen IS NOT NULL AND NOT (CAST({row}.seen->>'suspended' AS boolean)) "
     "AND NOT {row}.released"
 )
@@ -44,13 +44,13 @@ class AccountRow:
     """With ``stream``, the file that the person's latest event came from."""
 
     @property
-    def closed_by_others(self) -> bool:
+    def is_suspended_externally(self) -> bool:
         """Whether the account was suspended in the LMS before it was linked to the person."""
         return self.matched == "linked" and self.closed_on is None and self.seen is not None and self.seen.suspended
 
 
 @dataclass(frozen=True, slots=True)
-class Noted:
+class AccountResult:
     """The result of processing one account. A value of None leaves its column unchanged.
 
     ``account``: its new state. ``done``: no further step follows. ``refused``: the LMS's code. ``not_before``: set if
@@ -73,7 +73,7 @@ class Noted:
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
+class WorkQuery:
     """Parameters for finding a trust's pending work. ``jobs``: job assignments are sent to its LMS.
 
     ``held``: at today's last check the guard held its suspensions, so no more would be sent.
@@ -83,17 +83,17 @@ class Asked:
     held: bool = False
 
 
-async def trusts(connection: AsyncConnection, asked: Mapping[str, Asked], day: date, now: datetime) -> set[str]:
+async def find_trusts_with_work(connection: AsyncConnection, queries: Mapping[str, WorkQuery], day: date, now: datetime) -> set[str]:
     """Return the trusts whose LMS may have pending work."""
-    said = {"jobs": [one.jobs for one in asked.values()], "held": [one.held for one in asked.values()]}
-    return set(await connection.scalars(_TRUSTS, {"vpds": list(asked), "day": day, "now": now} | said))
+    params = {"jobs": [query.jobs for query in queries.values()], "held": [query.held for query in queries.values()]}
+    return set(await connection.scalars(_TRUSTS, {"vpds": list(queries), "day": day, "now": now} | params))
 
 
-async def accounts(
-    connection: AsyncConnection, vpd: str, day: date, now: datetime, rows: int, *, closing_held: bool
+async def load_pending_accounts(
+    connection: AsyncConnection, vpd: str, day: date, now: datetime, rows: int, *, suspensions_held: bool
 ) -> list[AccountRow]:
     """Return accounts that may be out of date, excluding suspensions while the guard holds them."""
-    found = await connection.execute(_DIRTY, {"vpd": vpd, "day": day, "now": now, "rows": rows, "held": closing_held})
+    pending_rows = await connection.execute(_DIRTY, {"vpd": vpd, "day": day, "now": now, "rows": rows, "held": suspensions_held})
     return [
         AccountRow(
             row.person_id,
@@ -108,51 +108,51 @@ async def accounts(
             row.stream,
             row.file_no,
         )
-        for row in found
+        for row in pending_rows
     ]
 
 
-async def last_seen(connection: AsyncConnection, vpd: str, idnumber: str) -> Account | None:
+async def load_last_accepted(connection: AsyncConnection, vpd: str, idnumber: str) -> Account | None:
     """Return the account with an idnumber as the LMS last accepted it."""
     seen = await connection.scalar(_SEEN, {"vpd": vpd, "person_id": idnumber.removeprefix(f"{vpd}-")})
     return msgspec.convert(seen, Account) if seen else None
 
 
-async def note_accounts(connection: AsyncConnection, vpd: str, noted: Sequence[Noted]) -> None:
+async def save_results(connection: AsyncConnection, vpd: str, results: Sequence[AccountResult]) -> None:
     """Store the results of processing accounts."""
-    if not noted:
+    if not results:
         return
-    ordered = sorted(noted, key=lambda one: one.person_id)
+    ordered = sorted(results, key=lambda result: result.person_id)
     await connection.execute(
-        _NOTE,
+        _SAVE_RESULTS,
         {
             "vpd": vpd,
-            "person_id": [one.person_id for one in ordered],
-            "revision": [one.revision for one in ordered],
-            "seen": [msgspec.json.encode(one.account).decode() if one.account else None for one in ordered],
-            "refused": [one.refused for one in ordered],
-            "done": [one.done for one in ordered],
-            "closed_on": [one.closed_on for one in ordered],
-            "matched": [one.matched for one in ordered],
-            "not_before": [one.not_before for one in ordered],
-            "look_on": [one.look_on for one in ordered],
-            "directory_name": [one.directory_name for one in ordered],
-            "warnings": [one.warnings for one in ordered],
-            "released": [one.released for one in ordered],
+            "person_id": [result.person_id for result in ordered],
+            "revision": [result.revision for result in ordered],
+            "seen": [msgspec.json.encode(result.account).decode() if result.account else None for result in ordered],
+            "refused": [result.refused for result in ordered],
+            "done": [result.done for result in ordered],
+            "closed_on": [result.closed_on for result in ordered],
+            "matched": [result.matched for result in ordered],
+            "not_before": [result.not_before for result in ordered],
+            "look_on": [result.look_on for result in ordered],
+            "directory_name": [result.directory_name for result in ordered],
+            "warnings": [result.warnings for result in ordered],
+            "released": [result.released for result in ordered],
         },
     )
 
 
-async def look_for(connection: AsyncConnection, vpd: str, day: date, owners: Sequence[str]) -> None:
+async def schedule_search(connection: AsyncConnection, vpd: str, day: date, owners: Sequence[str]) -> None:
     """Schedule a search, from business ``day``, for accounts that the LMS did not find.
 
     Their idnumbers may have been changed, or an import may not have created them yet.
     """
     if owners:
-        await connection.execute(_LOOKED_FOR, {"vpd": vpd, "day": day, "owners": sorted(set(owners))})
+        await connection.execute(_SCHEDULE_SEARCH, {"vpd": vpd, "day": day, "owners": sorted(set(owners))})
 
 
-_LOOKED_FOR: Final = text(
+_SCHEDULE_SEARCH: Final = text(
     "UPDATE outbound.accounts SET look_on = LEAST(look_on, :day), refused = 'unknown-account' "
     "WHERE vpd = :vpd AND person_id = ANY(CAST(:owners AS text[])) AND seen IS NOT NULL AND refused = '' "
     "AND matched <> 'asked'"
@@ -160,39 +160,39 @@ _LOOKED_FOR: Final = text(
 
 _SEEN: Final = text("SELECT seen FROM outbound.accounts WHERE vpd = :vpd AND person_id = :person_id")
 
-_MAY_BE_TOUCHED: Final = f"(a.not_before IS NULL OR a.not_before <= :now) AND {ACCOUNT_GATE}"
+_IS_READY: Final = f"(a.not_before IS NULL OR a.not_before <= :now) AND {ACCOUNT_BARRIER}"
 
 _DIRTY: Final = text(
     "SELECT a.person_id, a.revision, a.person, a.seen, a.matched, a.directory_name, a.closes_on, a.closed_on, "
     "a.refused, a.stream, a.file_no "
     "FROM outbound.accounts a "
-    f"WHERE a.vpd = :vpd AND (a.dirty OR a.look_on <= :day) AND {_MAY_BE_TOUCHED} "
-    f"AND NOT (CAST(:held AS boolean) AND COALESCE({CLOSING.format(row='a')}, false)) "
+    f"WHERE a.vpd = :vpd AND (a.dirty OR a.look_on <= :day) AND {_IS_READY} "
+    f"AND NOT (CAST(:held AS boolean) AND COALESCE({UNRELEASED_SUSPENSION.format(row='a')}, false)) "
     "ORDER BY a.person_id LIMIT :rows"
 )
 
-_NOT_HELD: Final = f"NOT (t.held AND COALESCE({CLOSING.format(row='a')}, false))"
+_NOT_HELD: Final = f"NOT (t.held AND COALESCE({UNRELEASED_SUSPENSION.format(row='a')}, false))"
 
-_NEWEST_GATE: Final = "(SELECT COALESCE(max(g.upto), 0) FROM outbound.gates g WHERE g.vpd = t.vpd)"
+_NEWEST_BARRIER: Final = "(SELECT COALESCE(max(g.upto), 0) FROM outbound.gates g WHERE g.vpd = t.vpd)"
 
 _TRUSTS: Final = text(f"""
 SELECT t.vpd
 FROM unnest(CAST(:vpds AS text[]), CAST(:jobs AS boolean[]), CAST(:held AS boolean[])) AS t(vpd, jobs, held) WHERE
-COALESCE((SELECT min(a.file_no) FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.dirty) <= {_NEWEST_GATE}, false)
-    AND (SELECT true FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.dirty AND {_MAY_BE_TOUCHED}
+COALESCE((SELECT min(a.file_no) FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.dirty) <= {_NEWEST_BARRIER}, false)
+    AND (SELECT true FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.dirty AND {_IS_READY}
         AND {_NOT_HELD} ORDER BY a.file_no LIMIT 1)
-OR (SELECT true FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.look_on <= :day AND {_MAY_BE_TOUCHED}
+OR (SELECT true FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.look_on <= :day AND {_IS_READY}
         AND {_NOT_HELD} LIMIT 1)
 OR t.jobs AND (SELECT true FROM outbound.accounts a
-    WHERE a.vpd = t.vpd AND a.jobs_dirty AND a.seen IS NOT NULL AND {ACCOUNT_GATE} ORDER BY a.file_no LIMIT 1)
-OR t.jobs AND (SELECT true FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.dirty AND {GATE.format(row="h")} LIMIT 1)
+    WHERE a.vpd = t.vpd AND a.jobs_dirty AND a.seen IS NOT NULL AND {ACCOUNT_BARRIER} ORDER BY a.file_no LIMIT 1)
+OR t.jobs AND (SELECT true FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.dirty AND {FILE_BARRIER.format(row="h")} LIMIT 1)
 OR (SELECT true FROM outbound.matches m WHERE m.vpd = t.vpd AND m.state = 'returning' LIMIT 1)
 OR COALESCE((SELECT min(d.file_no) FROM outbound.deliveries d
-        WHERE d.vpd = t.vpd AND d.state IN ('wanted', 'withdrawing')) <= {_NEWEST_GATE}, false)
+        WHERE d.vpd = t.vpd AND d.state IN ('wanted', 'withdrawing')) <= {_NEWEST_BARRIER}, false)
     AND (SELECT true FROM outbound.deliveries d JOIN outbound.accounts a USING (vpd, person_id)
         WHERE d.vpd = t.vpd AND d.state IN ('wanted', 'withdrawing') AND d.content <> '{{}}'
         AND COALESCE(d.content->>'achieved_on', '') <= to_char(CAST(:day AS date), 'YYYY-MM-DD')
-        AND (a.seen IS NOT NULL OR a.person->>'same_as' <> '') AND {GATE.format(row="d")} ORDER BY d.file_no LIMIT 1)
+        AND (a.seen IS NOT NULL OR a.person->>'same_as' <> '') AND {FILE_BARRIER.format(row="d")} ORDER BY d.file_no LIMIT 1)
 """)
 """Runs after every batch of events, so it must be cheap.
 
@@ -201,7 +201,7 @@ are not read. EXISTS is avoided because, on a table that has just grown from emp
 rows.
 """
 
-_NOTE: Final = text("""
+_SAVE_RESULTS: Final = text("""
 UPDATE outbound.accounts a SET seen = COALESCE(CAST(t.seen AS jsonb), a.seen),
     refused = CASE WHEN a.revision = t.revision THEN t.refused ELSE a.refused END,
     dirty = a.dirty AND NOT (a.revision = t.revision AND t.done),

@@ -11,11 +11,11 @@ from typing import Any, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts.due import CLOSING
-from services.outbound.accounts.matches import Decision, decided
-from services.outbound.gates import ACCOUNT_GATE
+from services.outbound.accounts.due import UNRELEASED_SUSPENSION
+from services.outbound.accounts.matches import AuditedDecision, record_decision
+from services.outbound.gates import ACCOUNT_BARRIER
 from shared.config.accounts import AccountPolicy
-from shared.db.unit import Unit
+from shared.db.unit import UnitOfWork
 from shared.errors import DecisionError
 from shared.events import Cause, SuspensionsHeld
 
@@ -23,7 +23,7 @@ SUBJECT: Final = "suspensions"
 
 
 @dataclass(frozen=True, slots=True)
-class Suspensions:
+class SuspensionCounts:
     """The numbers of accounts waiting to be suspended, suspended today without a release, and active."""
 
     waiting: int
@@ -31,106 +31,106 @@ class Suspensions:
     open: int
 
 
-def holds(count: Suspensions, policy: AccountPolicy) -> bool:
+def should_hold(counts: SuspensionCounts, policy: AccountPolicy) -> bool:
     """Whether these suspensions have to wait for an operator."""
-    return count.waiting > 0 and count.waiting + count.today > allowed(count, policy)
+    return counts.waiting > 0 and counts.waiting + counts.today > daily_limit(counts, policy)
 
 
-def allowed(count: Suspensions, policy: AccountPolicy) -> int:
+def daily_limit(counts: SuspensionCounts, policy: AccountPolicy) -> int:
     """Return how many suspensions a day are allowed without an operator."""
-    return max(policy.max_suspensions_always, int(count.open * policy.max_suspensions_percent / 100))
+    return max(policy.max_suspensions_always, int(counts.open * policy.max_suspensions_percent / 100))
 
 
-async def count(connection: AsyncConnection, vpd: str, day: date, *, whole: bool = False) -> Suspensions:
+async def count_suspensions(connection: AsyncConnection, vpd: str, day: date, *, force: bool = False) -> SuspensionCounts:
     """Count a trust's suspensions. The full scan is skipped if none are waiting, unless ``force``."""
     waiting = int(await connection.scalar(_WAITING, {"vpd": vpd, "day": day}) or 0)
-    if not waiting and not whole:
-        return Suspensions(0, 0, 0)
+    if not waiting and not force:
+        return SuspensionCounts(0, 0, 0)
     row = (await connection.execute(_ACCOUNTS, {"vpd": vpd, "day": day})).one()
-    return Suspensions(waiting, row.today, row.open)
+    return SuspensionCounts(waiting, row.today, row.open)
 
 
-async def waiting(
+async def describe_pending(
     connection: AsyncConnection, vpd: str, day: date, policy: AccountPolicy, limit: int
 ) -> dict[str, Any]:
     """Return the pending suspensions: their number, the active accounts, the limit and the first people.
 
     ``held`` is whether an operator must decide. If not, they proceed automatically.
     """
-    found = await count(connection, vpd, day, whole=True)
+    counts = await count_suspensions(connection, vpd, day, force=True)
     rows = await connection.execute(_SAMPLE, {"vpd": vpd, "day": day, "limit": limit})
     return {
-        "suspensions": found.waiting,
-        "closed_today": found.today,
-        "accounts": found.open,
-        "allowed": allowed(found, policy),
-        "held": holds(found, policy),
+        "suspensions": counts.waiting,
+        "closed_today": counts.today,
+        "accounts": counts.open,
+        "allowed": daily_limit(counts, policy),
+        "held": should_hold(counts, policy),
         "people": [
             {"person_id": row.person_id, "state": row.state, "closes_on": row.closes_on.isoformat()} for row in rows
         ],
     }
 
 
-async def refuse(unit: Unit, vpd: str, day: date, *, expected: int, who: str, why: str) -> None:
+async def refuse(uow: UnitOfWork, vpd: str, day: date, *, expected: int, who: str, why: str) -> None:
     """Record that the pending suspensions are refused. They stay held until fixed at source or released.
 
     Raises DecisionError if their number is not ``expected``.
     """
-    found = await count(unit.connection, vpd, day)
-    _check(found.waiting, expected)
-    now = datetime.fromtimestamp(unit.timestamp).astimezone()
-    await decided(unit.connection, vpd, Decision(SUBJECT, "refuse", who, why, {"suspensions": expected}), now)
+    counts = await count_suspensions(uow.connection, vpd, day)
+    _require_expected(counts.waiting, expected)
+    now = datetime.fromtimestamp(uow.timestamp).astimezone()
+    await record_decision(uow.connection, vpd, AuditedDecision(SUBJECT, "refuse", who, why, {"suspensions": expected}), now)
 
 
-def _check(number: int, expected: int) -> None:
+def _require_expected(number: int, expected: int) -> None:
     if number != expected:
         raise DecisionError(f"there are not {expected} suspensions waiting: look again and decide anew")
 
 
-async def hold(unit: Unit, vpd: str, day: date) -> None:
+async def hold(uow: UnitOfWork, vpd: str, day: date) -> None:
     """Record that suspensions are held, and publish an event once a day.
 
     They are recounted after the day's row is locked, because an operator may have just released them.
     """
-    now = datetime.fromtimestamp(unit.timestamp).astimezone()
-    fresh = await unit.connection.scalar(_LOCK, {"vpd": vpd, "day": day, "now": now})
-    found = await count(unit.connection, vpd, day)
-    if not found.waiting:
-        await unit.connection.execute(_NOTHING, {"vpd": vpd, "day": day})
+    now = datetime.fromtimestamp(uow.timestamp).astimezone()
+    is_first_today = await uow.connection.scalar(_LOCK, {"vpd": vpd, "day": day, "now": now})
+    counts = await count_suspensions(uow.connection, vpd, day)
+    if not counts.waiting:
+        await uow.connection.execute(_DELETE_EMPTY, {"vpd": vpd, "day": day})
         return
-    said = {"vpd": vpd, "day": day, "suspensions": found.waiting, "accounts": found.open}
-    await unit.connection.execute(_HOLD, said)
-    if fresh:
-        event = SuspensionsHeld(vpd=vpd, cause=Cause("", "", 0), suspensions=found.waiting, accounts=found.open)
-        unit.emit(event, SUBJECT, day.isoformat())
+    params = {"vpd": vpd, "day": day, "suspensions": counts.waiting, "accounts": counts.open}
+    await uow.connection.execute(_HOLD, params)
+    if is_first_today:
+        event = SuspensionsHeld(vpd=vpd, cause=Cause("", "", 0), suspensions=counts.waiting, accounts=counts.open)
+        uow.emit(event, SUBJECT, day.isoformat())
 
 
-async def release(unit: Unit, vpd: str, day: date, *, expected: int, who: str, why: str) -> int:
+async def release(uow: UnitOfWork, vpd: str, day: date, *, expected: int, who: str, why: str) -> int:
     """Release the pending suspensions. Raises DecisionError, rolling back, if their number is not ``expected``."""
-    released = (await unit.connection.execute(_RELEASE, {"vpd": vpd, "day": day})).rowcount
-    _check(released, expected)
-    now = datetime.fromtimestamp(unit.timestamp).astimezone()
-    await unit.connection.execute(_RELEASED, {"vpd": vpd, "now": now})
-    decision = Decision(SUBJECT, "release", who, why, {"suspensions": released})
-    await decided(unit.connection, vpd, decision, now)
+    released = (await uow.connection.execute(_RELEASE, {"vpd": vpd, "day": day})).rowcount
+    _require_expected(released, expected)
+    now = datetime.fromtimestamp(uow.timestamp).astimezone()
+    await uow.connection.execute(_MARK_RELEASED, {"vpd": vpd, "now": now})
+    decision = AuditedDecision(SUBJECT, "release", who, why, {"suspensions": released})
+    await record_decision(uow.connection, vpd, decision, now)
     return released
 
 
-async def still_held(connection: AsyncConnection, vpd: str) -> int:
+async def count_held(connection: AsyncConnection, vpd: str) -> int:
     """Count the held suspensions that have been neither released nor reversed by ESR."""
     day = await connection.scalar(_HELD_ON, {"vpd": vpd})
     return int(await connection.scalar(_WAITING, {"vpd": vpd, "day": day}) or 0) if day else 0
 
 
-_CLOSING: Final = f"a.vpd = :vpd AND {CLOSING.format(row='a')} AND {ACCOUNT_GATE}"
+_PENDING_SUSPENSION: Final = f"a.vpd = :vpd AND {UNRELEASED_SUSPENSION.format(row='a')} AND {ACCOUNT_BARRIER}"
 
-_WAITING: Final = text(f"SELECT count(*) FROM outbound.accounts a WHERE {_CLOSING} AND (a.dirty OR a.look_on <= :day)")
+_WAITING: Final = text(f"SELECT count(*) FROM outbound.accounts a WHERE {_PENDING_SUSPENSION} AND (a.dirty OR a.look_on <= :day)")
 
 _HELD_ON: Final = text("SELECT max(day) FROM outbound.guards WHERE vpd = :vpd AND released_at IS NULL")
 
 _SAMPLE: Final = text(
     "SELECT a.person_id, a.person->>'state' AS state, a.closes_on FROM outbound.accounts a "
-    f"WHERE {_CLOSING} AND (a.dirty OR a.look_on <= :day) ORDER BY a.person_id LIMIT :limit"
+    f"WHERE {_PENDING_SUSPENSION} AND (a.dirty OR a.look_on <= :day) ORDER BY a.person_id LIMIT :limit"
 )
 
 _ACCOUNTS: Final = text(
@@ -145,7 +145,7 @@ _LOCK: Final = text(
     "RETURNING (xmax = 0)"
 )
 
-_NOTHING: Final = text("DELETE FROM outbound.guards WHERE vpd = :vpd AND day = :day AND suspensions = 0")
+_DELETE_EMPTY: Final = text("DELETE FROM outbound.guards WHERE vpd = :vpd AND day = :day AND suspensions = 0")
 
 _HOLD: Final = text(
     "UPDATE outbound.guards SET suspensions = :suspensions, accounts = :accounts, released_at = NULL "
@@ -153,7 +153,7 @@ _HOLD: Final = text(
 )
 
 _RELEASE: Final = text(
-    f"UPDATE outbound.accounts a SET released = true WHERE {_CLOSING} AND (a.dirty OR a.look_on <= :day)"
+    f"UPDATE outbound.accounts a SET released = true WHERE {_PENDING_SUSPENSION} AND (a.dirty OR a.look_on <= :day)"
 )
 
-_RELEASED: Final = text("UPDATE outbound.guards SET released_at = :now WHERE vpd = :vpd AND released_at IS NULL")
+_MARK_RELEASED: Final = text("UPDATE outbound.guards SET released_at = :now WHERE vpd = :vpd AND released_at IS NULL")

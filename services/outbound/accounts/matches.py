@@ -17,7 +17,7 @@ from shared.lms.writer_port import Candidate
 
 
 @dataclass(frozen=True, slots=True)
-class Held:
+class StoredMatch:
     """The stored match between a person and an account."""
 
     person_id: str
@@ -31,11 +31,11 @@ class Held:
 
     def candidate(self, lms_id: str) -> Candidate | None:
         """Return one of the candidates."""
-        return next((one for one in self.candidates if one.lms_id == lms_id), None)
+        return next((option for option in self.candidates if option.lms_id == lms_id), None)
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class MatchAttempt:
     """The result of matching one person, with the candidates considered."""
 
     person_id: str
@@ -46,11 +46,11 @@ class Found:
     @property
     def linked(self) -> Candidate | None:
         """The account that was linked, if any."""
-        return next((one for one in self.candidates if one.lms_id == self.match.lms_id), None)
+        return next((option for option in self.candidates if option.lms_id == self.match.lms_id), None)
 
 
 @dataclass(frozen=True, slots=True)
-class Decision:
+class AuditedDecision:
     """A decision about a person or about suspensions, with who made it (or ``rule``) and why."""
 
     subject: str
@@ -60,46 +60,46 @@ class Decision:
     details: dict[str, Any]
 
 
-async def held(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, Held]:
+async def load_matches(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, StoredMatch]:
     """Return the stored matches of these people."""
-    rows = await connection.execute(_HELD, {"vpd": vpd, "person_id": sorted(set(people))})
-    return {row.person_id: _held(row) for row in rows}
+    rows = await connection.execute(_BY_PERSON, {"vpd": vpd, "person_id": sorted(set(people))})
+    return {row.person_id: _row_to_match(row) for row in rows}
 
 
-async def by_state(connection: AsyncConnection, vpd: str, state: str, rows: int) -> list[Held]:
+async def list_by_state(connection: AsyncConnection, vpd: str, state: str, rows: int) -> list[StoredMatch]:
     """Return the matches in a state, oldest first."""
-    return [_held(row) for row in await connection.execute(_BY_STATE, {"vpd": vpd, "state": state, "rows": rows})]
+    return [_row_to_match(row) for row in await connection.execute(_BY_STATE, {"vpd": vpd, "state": state, "rows": rows})]
 
 
-async def taken(connection: AsyncConnection, vpd: str, lms_ids: Sequence[str]) -> dict[str, str]:
+async def find_owners(connection: AsyncConnection, vpd: str, lms_ids: Sequence[str]) -> dict[str, str]:
     """Return which of these accounts are linked already, and to whom."""
-    rows = await connection.execute(_TAKEN, {"vpd": vpd, "lms_id": sorted(set(lms_ids))})
+    rows = await connection.execute(_OWNERS, {"vpd": vpd, "lms_id": sorted(set(lms_ids))})
     return {row.lms_id: row.person_id for row in rows}
 
 
-async def note(connection: AsyncConnection, vpd: str, found: Sequence[Found], now: datetime) -> None:
+async def save_attempts(connection: AsyncConnection, vpd: str, attempts: Sequence[MatchAttempt], now: datetime) -> None:
     """Store match results, preserving any operator exclusions."""
-    if not found:
+    if not attempts:
         return
-    ordered = sorted(found, key=lambda one: one.person_id)
+    ordered = sorted(attempts, key=lambda attempt: attempt.person_id)
     states = {"ask": "asked", "link": "linked", "new": "new"}
     await connection.execute(
-        _NOTE,
+        _UPSERT_MATCHES,
         {
             "vpd": vpd,
             "changed_at": now,
-            "person_id": [one.person_id for one in ordered],
-            "revision": [one.revision for one in ordered],
-            "state": [states[one.match.verdict] for one in ordered],
-            "reason": [one.match.reason for one in ordered],
-            "candidates": [msgspec.json.encode(list(one.candidates)).decode() for one in ordered],
-            "lms_id": [one.match.lms_id for one in ordered],
-            "idnumber_before": [one.linked.idnumber if one.linked else "" for one in ordered],
+            "person_id": [attempt.person_id for attempt in ordered],
+            "revision": [attempt.revision for attempt in ordered],
+            "state": [states[attempt.match.verdict] for attempt in ordered],
+            "reason": [attempt.match.reason for attempt in ordered],
+            "candidates": [msgspec.json.encode(list(attempt.candidates)).decode() for attempt in ordered],
+            "lms_id": [attempt.match.lms_id for attempt in ordered],
+            "idnumber_before": [attempt.linked.idnumber if attempt.linked else "" for attempt in ordered],
         },
     )
 
 
-async def change(connection: AsyncConnection, vpd: str, row: Held, now: datetime) -> None:
+async def update_match(connection: AsyncConnection, vpd: str, row: StoredMatch, now: datetime) -> None:
     """Store an operator's change to a match."""
     await connection.execute(
         _CHANGE,
@@ -116,7 +116,7 @@ async def change(connection: AsyncConnection, vpd: str, row: Held, now: datetime
     )
 
 
-async def decided(connection: AsyncConnection, vpd: str, decision: Decision, now: datetime) -> None:
+async def record_decision(connection: AsyncConnection, vpd: str, decision: AuditedDecision, now: datetime) -> None:
     """Append a decision to the permanent log."""
     await connection.execute(
         DECISIONS.insert().values(
@@ -131,16 +131,16 @@ async def decided(connection: AsyncConnection, vpd: str, decision: Decision, now
     )
 
 
-async def set_account(connection: AsyncConnection, vpd: str, person_id: str, matched: str, *, forget: bool) -> None:
+async def requeue_account(connection: AsyncConnection, vpd: str, person_id: str, matched: str, *, reset: bool) -> None:
     """Requeue a person's account. ``reset`` discards state that belonged to another person's account."""
     values = {"vpd": vpd, "person_id": person_id, "matched": matched}
-    await connection.execute(_FORGET if forget else _AGAIN, values)
-    if forget:
+    await connection.execute(_RESET if reset else _REQUEUE, values)
+    if reset:
         await connection.execute(REDELIVER, {"vpd": vpd, "person_id": person_id})
 
 
-def _held(row: Any) -> Held:  # noqa: ANN401 - a row
-    return Held(
+def _row_to_match(row: Any) -> StoredMatch:  # noqa: ANN401 - a row
+    return StoredMatch(
         person_id=row.person_id,
         revision=row.revision,
         state=row.state,
@@ -154,7 +154,7 @@ def _held(row: Any) -> Held:  # noqa: ANN401 - a row
 
 _COLUMNS: Final = "person_id, revision, state, reason, candidates, lms_id, idnumber_before, excluded"
 
-_HELD: Final = text(
+_BY_PERSON: Final = text(
     f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd AND person_id = ANY(CAST(:person_id AS text[]))"
 )
 
@@ -163,12 +163,12 @@ _BY_STATE: Final = text(
     "LIMIT :rows"
 )
 
-_TAKEN: Final = text(
+_OWNERS: Final = text(
     "SELECT lms_id, person_id FROM outbound.matches "
     "WHERE vpd = :vpd AND lms_id <> '' AND lms_id = ANY(CAST(:lms_id AS text[]))"
 )
 
-_NOTE: Final = build_bulk_insert(
+_UPSERT_MATCHES: Final = build_bulk_insert(
     MATCHES,
     ("person_id", "revision", "state", "reason", "candidates", "lms_id", "idnumber_before"),
     scalars=("vpd", "changed_at"),
@@ -180,12 +180,12 @@ _CHANGE: Final = text(
     "excluded = CAST(:excluded AS text[]), changed_at = :now WHERE vpd = :vpd AND person_id = :person_id"
 )
 
-_AGAIN: Final = text(
+_REQUEUE: Final = text(
     "UPDATE outbound.accounts SET matched = :matched, dirty = dirty OR :matched <> 'asked', refused = '' "
     "WHERE vpd = :vpd AND person_id = :person_id"
 )
 
-_FORGET: Final = text(
+_RESET: Final = text(
     "UPDATE outbound.accounts SET matched = :matched, seen = NULL, jobs = '{}', jobs_dirty = true, refused = '', "
     "dirty = :matched <> 'asked' WHERE vpd = :vpd AND person_id = :person_id"
 )

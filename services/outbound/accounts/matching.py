@@ -12,9 +12,9 @@ from dataclasses import dataclass
 from typing import Final, Literal
 
 from shared.lms.account_settings import LinkSettings
-from shared.lms.writer_port import Candidate, Sought
+from shared.lms.writer_port import Candidate, AccountSearchCriteria
 
-Reason = Literal[
+MatchReason = Literal[
     "",
     "no-candidate",
     "key",
@@ -30,7 +30,7 @@ Reason = Literal[
     "account-gone",
 ]
 
-_OURS: Final = re.compile(r"[0-9]{3,4}-\S+")
+_BRIDGE_IDNUMBER: Final = re.compile(r"[0-9]{3,4}-\S+")
 """Idnumbers the bridge gave: trust and person ID."""
 
 
@@ -39,7 +39,7 @@ class Match:
     """A match result. ``new``: no account. ``link``: ``lms_id``. ``ask``: an operator chooses from ``among``."""
 
     verdict: Literal["new", "link", "ask"]
-    reason: Reason
+    reason: MatchReason
     lms_id: str = ""
     among: tuple[str, ...] = ()
 
@@ -54,102 +54,102 @@ class _Agreement:
     first_name: bool
 
 
-def decide(sought: Sought, first_name: str, candidates: Sequence[Candidate], settings: LinkSettings) -> Match:
+def match_account(criteria: AccountSearchCriteria, first_name: str, candidates: Sequence[Candidate], settings: LinkSettings) -> Match:
     """Decide which LMS account, if any, is the person's.
 
     An account with the bridge's idnumber for another person, in any trust, is never reassigned.
     """
-    for one in candidates:
-        if one.idnumber == sought.idnumber:
-            return Match("link", "key", one.lms_id)
+    for candidate in candidates:
+        if candidate.idnumber == criteria.idnumber:
+            return Match("link", "key", candidate.lms_id)
     if settings.by == "nothing":
         return Match("new", "no-candidate")
-    free = [one for one in candidates if not _OURS.fullmatch(one.idnumber)]
+    unclaimed = [candidate for candidate in candidates if not _BRIDGE_IDNUMBER.fullmatch(candidate.idnumber)]
     if settings.by == "ni_number":
-        return _by_ni_number(sought, first_name, free, settings)
-    return _by_one_key(sought, [one for one in free if _same_key(sought, one, settings)])
+        return _match_by_ni_number(criteria, first_name, unclaimed, settings)
+    return _match_by_key(criteria, [candidate for candidate in unclaimed if _has_same_key(criteria, candidate, settings)])
 
 
-def plain(name: str) -> str:
+def normalise_name(name: str) -> str:
     """Normalise a name for comparison: letters only, without case or accents."""
-    split = unicodedata.normalize("NFKD", name.casefold())
-    return "".join(letter for letter in split if letter.isalpha())
+    decomposed = unicodedata.normalize("NFKD", name.casefold())
+    return "".join(letter for letter in decomposed if letter.isalpha())
 
 
-def plain_number(number: str) -> str:
+def normalise_number(number: str) -> str:
     """Normalise an NI number or employee number for comparison: upper case, without spaces."""
     return re.sub(r"\s+", "", number).upper()
 
 
-def _by_ni_number(sought: Sought, first_name: str, candidates: Sequence[Candidate], settings: LinkSettings) -> Match:
-    agreed = [(one, _compare(sought, first_name, one, settings)) for one in candidates]
-    whole = [one for one, how in agreed if how.ni_number and how.birth_date and how.last_name]
-    doubtful = [(one, reason) for one, how in agreed if one not in whole and (reason := _doubt(how)) is not None]
-    if len(whole) == 1 and not doubtful:
-        return Match("link", "all-agree", whole[0].lms_id)
-    among = tuple(one.lms_id for one in (*whole, *(one for one, _ in doubtful)))
+def _match_by_ni_number(criteria: AccountSearchCriteria, first_name: str, candidates: Sequence[Candidate], settings: LinkSettings) -> Match:
+    comparisons = [(candidate, _compare(criteria, first_name, candidate, settings)) for candidate in candidates]
+    full_matches = [candidate for candidate, agreement in comparisons if agreement.ni_number and agreement.birth_date and agreement.last_name]
+    partial_matches = [(candidate, reason) for candidate, agreement in comparisons if candidate not in full_matches and (reason := _partial_match_reason(agreement)) is not None]
+    if len(full_matches) == 1 and not partial_matches:
+        return Match("link", "all-agree", full_matches[0].lms_id)
+    among = tuple(candidate.lms_id for candidate in (*full_matches, *(candidate for candidate, _ in partial_matches)))
     if len(among) > 1:
         return Match("ask", "several-candidates", among=among)
-    return Match("ask", doubtful[0][1], among=among) if doubtful else Match("new", "no-candidate")
+    return Match("ask", partial_matches[0][1], among=among) if partial_matches else Match("new", "no-candidate")
 
 
-def _compare(sought: Sought, first_name: str, one: Candidate, settings: LinkSettings) -> _Agreement:
-    ni_number = one.fields.get(settings.ni_number_field or "", "")
-    birth_date = one.fields.get(settings.birth_date_field or "", "")
+def _compare(criteria: AccountSearchCriteria, first_name: str, candidate: Candidate, settings: LinkSettings) -> _Agreement:
+    ni_number = candidate.fields.get(settings.ni_number_field or "", "")
+    birth_date = candidate.fields.get(settings.birth_date_field or "", "")
     return _Agreement(
-        ni_number=_agree(plain_number(sought.ni_number), plain_number(ni_number)),
-        birth_date=_agree(sought.birth_date, birth_date),
-        last_name=plain(sought.last_name) == plain(one.last_name) != "",
-        first_name=plain(first_name) == plain(one.first_name) != "",
+        ni_number=_equal_if_known(normalise_number(criteria.ni_number), normalise_number(ni_number)),
+        birth_date=_equal_if_known(criteria.birth_date, birth_date),
+        last_name=normalise_name(criteria.last_name) == normalise_name(candidate.last_name) != "",
+        first_name=normalise_name(first_name) == normalise_name(candidate.first_name) != "",
     )
 
 
-def _agree(ours: str, theirs: str) -> bool | None:
+def _equal_if_known(ours: str, theirs: str) -> bool | None:
     return ours == theirs if ours and theirs else None
 
 
-def _doubt(how: _Agreement) -> Reason | None:
+def _partial_match_reason(agreement: _Agreement) -> MatchReason | None:
     """Return why a partial match may be the same person, or None if it is someone else.
 
     Sharing a family name and birth date is common in a trust of 10,000, and twins share both. With a different first
     name and NI number, they are different people.
     """
-    if how.ni_number:
+    if agreement.ni_number:
         return "ni-number-agrees-alone"
-    if how.birth_date is False:
+    if agreement.birth_date is False:
         return None
-    if how.ni_number is False:
-        return "ni-number-differs" if how.birth_date and how.first_name and how.last_name else None
-    alike = how.last_name or how.first_name if how.birth_date else how.last_name and how.first_name
-    return "ni-number-missing" if alike else None
+    if agreement.ni_number is False:
+        return "ni-number-differs" if agreement.birth_date and agreement.first_name and agreement.last_name else None
+    similar = agreement.last_name or agreement.first_name if agreement.birth_date else agreement.last_name and agreement.first_name
+    return "ni-number-missing" if similar else None
 
 
-def _same_key(sought: Sought, one: Candidate, settings: LinkSettings) -> bool:
+def _has_same_key(criteria: AccountSearchCriteria, candidate: Candidate, settings: LinkSettings) -> bool:
     if settings.by == "email":
-        return sought.email.casefold() == one.email.casefold() != ""
+        return criteria.email.casefold() == candidate.email.casefold() != ""
     if settings.by == "directory":
-        return sought.username.casefold() == one.username.casefold() != ""
+        return criteria.username.casefold() == candidate.username.casefold() != ""
     field = settings.employee_number_field
-    theirs = one.fields.get(field, "") if field else one.idnumber
-    return plain_number(sought.employee_number) == plain_number(theirs) != ""
+    theirs = candidate.fields.get(field, "") if field else candidate.idnumber
+    return normalise_number(criteria.employee_number) == normalise_number(theirs) != ""
 
 
-def _by_one_key(sought: Sought, candidates: Sequence[Candidate]) -> Match:
-    among = tuple(one.lms_id for one in candidates)
+def _match_by_key(criteria: AccountSearchCriteria, candidates: Sequence[Candidate]) -> Match:
+    among = tuple(candidate.lms_id for candidate in candidates)
     if len(candidates) > 1:
         return Match("ask", "several-candidates", among=among)
     if not candidates:
         return Match("new", "no-candidate")
-    same = plain(sought.last_name) == plain(candidates[0].last_name) != ""
+    same = normalise_name(criteria.last_name) == normalise_name(candidates[0].last_name) != ""
     return Match("link", "all-agree", candidates[0].lms_id) if same else Match("ask", "name-differs", among=among)
 
 
-def taken_by(sought: Sought, reason: Reason, candidates: Sequence[Candidate]) -> Match:
+def match_conflict(criteria: AccountSearchCriteria, reason: MatchReason, candidates: Sequence[Candidate]) -> Match:
     """Return the referral for the accounts that hold the refused user name or e-mail address."""
     among = tuple(
-        one.lms_id
-        for one in candidates
-        if (sought.username.casefold() == one.username.casefold() != "" and reason == "username-taken")
-        or (sought.email.casefold() == one.email.casefold() != "" and reason == "email-taken")
+        candidate.lms_id
+        for candidate in candidates
+        if (criteria.username.casefold() == candidate.username.casefold() != "" and reason == "username-taken")
+        or (criteria.email.casefold() == candidate.email.casefold() != "" and reason == "email-taken")
     )
-    return Match("ask", reason, among=among or tuple(one.lms_id for one in candidates))
+    return Match("ask", reason, among=among or tuple(candidate.lms_id for candidate in candidates))

@@ -9,23 +9,23 @@ from typing import Final
 from sqlalchemy import text
 
 from services.outbound.accounts import due
-from shared.db.unit import Work
-from shared.lms.writer_port import Accounts, Misses
+from shared.db.unit import UnitOfWorkFactory
+from shared.lms.writer_port import Accounts, SupportsMissingAccountCheck
 
 
-async def look_for_missing(work: Work, vpd: str, accounts: Accounts) -> int:
+async def check_for_missing(work: UnitOfWorkFactory, vpd: str, accounts: Accounts) -> int:
     """Schedule a search for accounts that the site cannot find by idnumber, and return their number."""
-    if not isinstance(accounts, Misses):
+    if not isinstance(accounts, SupportsMissingAccountCheck):
         return 0
     async with work.reading() as connection:
-        open_ = {row.idnumber: row.person_id for row in await connection.execute(_OPEN, {"vpd": vpd})}
-    missing = [open_[one] for one in await accounts.absent(sorted(open_))]
+        active = {row.idnumber: row.person_id for row in await connection.execute(_ACTIVE_ACCOUNTS, {"vpd": vpd})}
+    missing = [active[key] for key in await accounts.find_missing_accounts(sorted(active))]
     async with work.engine.begin() as connection:
-        await due.look_for(connection, vpd, work.clock.today(), missing)
+        await due.schedule_search(connection, vpd, work.clock.today(), missing)
     return len(missing)
 
 
-_OPEN: Final = text(
+_ACTIVE_ACCOUNTS: Final = text(
     "SELECT person_id, seen->>'idnumber' AS idnumber FROM outbound.accounts "
     "WHERE vpd = :vpd AND seen IS NOT NULL AND NOT CAST(seen->>'suspended' AS boolean)"
 )

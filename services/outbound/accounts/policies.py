@@ -13,57 +13,57 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from services.outbound.schema import ACCOUNTS, POLICIES
-from services.outbound.wanted import closes_on
+from services.outbound.wanted import suspension_date
 from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy
 from shared.events import Person
 
-_ROWS: Final = 5_000
+_PAGE_SIZE: Final = 5_000
 
 
 async def apply_changes(engine: AsyncEngine, trust: TrustConfig) -> bool:
     """Requeue all of a trust's accounts if its policy has changed, and return whether it has."""
     fingerprint = _fingerprint(trust)
     async with engine.begin() as connection:
-        before = await connection.scalar(select(POLICIES.c.fingerprint).where(POLICIES.c.vpd == trust.vpd))
-        if before == fingerprint:
+        stored = await connection.scalar(select(POLICIES.c.fingerprint).where(POLICIES.c.vpd == trust.vpd))
+        if stored == fingerprint:
             return False
-        last: str | None = ""
-        while last is not None:
-            last = await _some(connection, trust, last)
+        cursor: str | None = ""
+        while cursor is not None:
+            cursor = await _requeue_page(connection, trust, cursor)
         row = insert(POLICIES).values(vpd=trust.vpd, fingerprint=fingerprint)
         await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_={"fingerprint": fingerprint}))
     return True
 
 
 def _fingerprint(trust: TrustConfig) -> str:
-    told = (trust.accounts.model_dump_json(), trust.lms.driver, trust.lms.routes.model_dump_json(), trust.lms.url)
-    return hashlib.sha256("\n".join(told).encode()).hexdigest()
+    settings = (trust.accounts.model_dump_json(), trust.lms.driver, trust.lms.routes.model_dump_json(), trust.lms.url)
+    return hashlib.sha256("\n".join(settings).encode()).hexdigest()
 
 
-async def _some(connection: AsyncConnection, trust: TrustConfig, after: str) -> str | None:
+async def _requeue_page(connection: AsyncConnection, trust: TrustConfig, after: str) -> str | None:
     """Requeue a page of accounts in key order. Return the last key, or None when there are no more."""
     query = (
         select(ACCOUNTS.c.person_id, ACCOUNTS.c.person)
         .where(ACCOUNTS.c.vpd == trust.vpd, ACCOUNTS.c.person_id > after)
         .order_by(ACCOUNTS.c.person_id)
-        .limit(_ROWS)
+        .limit(_PAGE_SIZE)
         .with_for_update()
     )
     rows = (await connection.execute(query)).all()
     if not rows:
         return None
-    days = [_day(row.person, trust.accounts) for row in rows]
+    days = [_suspension_day(row.person, trust.accounts) for row in rows]
     values = {"vpd": trust.vpd, "person_id": [row.person_id for row in rows], "closes_on": days}
-    await connection.execute(_AGAIN, values)
+    await connection.execute(_REQUEUE, values)
     return str(rows[-1].person_id)
 
 
-def _day(person: dict[str, object], policy: AccountPolicy) -> object:
-    return closes_on(msgspec.convert(person, Person), policy)
+def _suspension_day(person: dict[str, object], policy: AccountPolicy) -> object:
+    return suspension_date(msgspec.convert(person, Person), policy)
 
 
-_AGAIN: Final = text(
+_REQUEUE: Final = text(
     "UPDATE outbound.accounts a SET closes_on = t.closes_on, look_on = t.closes_on, dirty = true, jobs_dirty = true, "
     "refused = '', released = a.released AND t.closes_on IS NOT NULL, directory_name = '', "
     "matched = CASE WHEN a.matched = 'asked' THEN '' ELSE a.matched END "

@@ -9,7 +9,7 @@ from typing import Final
 
 from services.outbound.wanted import NO_MAIL_DOMAIN
 from shared.codes import AccountCode
-from shared.lms.account_limits import LENGTHS, PROTECTED, is_email
+from shared.lms.account_limits import MAX_FIELD_LENGTHS, PROTECTED_USERNAMES, is_email
 from shared.lms.product import Capability
 from shared.lms.writer_port import Account
 from shared.saved.transliteration import transliterate
@@ -21,37 +21,37 @@ _NOT_IN_NAME: Final = re.compile(r"[\x00-\x1f\x7f<>]")
 
 
 def substitute_refused_values(
-    wanted: Account, current: Account | None, preferred_name: str, capabilities: Capability
+    desired: Account, current: Account | None, preferred_name: str, capabilities: Capability
 ) -> tuple[Account, list[AccountCode]]:
     """Return the account as an LMS takes it, and a warning for each kind of substitute.
 
     A value that the ``current`` account holds already stays: this LMS takes it, and its owner may log in with it.
     """
     warnings = set()
-    if not wanted.first_name.strip():
-        wanted = replace(wanted, first_name=preferred_name.strip() or NO_NAME)
+    if not desired.first_name.strip():
+        desired = replace(desired, first_name=preferred_name.strip() or NO_NAME)
         warnings.add(AccountCode.A101)
     if Capability.VALIDATES_ACCOUNTS not in capabilities:
-        return wanted, sorted(warnings)
+        return desired, sorted(warnings)
     changes = {}
     for field, code, substitute in (
-        ("username", AccountCode.A102, _clean_username(wanted)),
-        ("first_name", AccountCode.A103, _clean_name(wanted.first_name, LENGTHS["first_name"])),
-        ("middle_names", AccountCode.A103, _clean_name(wanted.middle_names, LENGTHS["middle_names"])),
-        ("last_name", AccountCode.A103, _clean_name(wanted.last_name, LENGTHS["last_name"])),
-        ("email", AccountCode.A104, _clean_email(wanted)),
+        ("username", AccountCode.A102, _clean_username(desired)),
+        ("first_name", AccountCode.A103, _clean_name(desired.first_name, MAX_FIELD_LENGTHS["first_name"])),
+        ("middle_names", AccountCode.A103, _clean_name(desired.middle_names, MAX_FIELD_LENGTHS["middle_names"])),
+        ("last_name", AccountCode.A103, _clean_name(desired.last_name, MAX_FIELD_LENGTHS["last_name"])),
+        ("email", AccountCode.A104, _clean_email(desired)),
     ):
-        value = getattr(wanted, field)
+        value = getattr(desired, field)
         if substitute != value and (current is None or getattr(current, field) != value):
             changes[field] = substitute
             if substitute != value.lower():  # capitals make no other user name
                 warnings.add(code)
-    return replace(wanted, **changes) if changes else wanted, sorted(warnings)  # type: ignore[arg-type]
+    return replace(desired, **changes) if changes else desired, sorted(warnings)  # type: ignore[arg-type]
 
 
 def _clean_username(account: Account) -> str:
     username = _NOT_IN_USERNAME.sub("", transliterate(account.username, "ascii").lower())
-    if username and len(username) <= LENGTHS["username"] and username not in PROTECTED:
+    if username and len(username) <= MAX_FIELD_LENGTHS["username"] and username not in PROTECTED_USERNAMES:
         return username
     return account.idnumber.lower()
 
@@ -64,6 +64,6 @@ def _clean_name(name: str, max_length: int) -> str:
 
 def _clean_email(account: Account) -> str:
     address = account.email.strip()
-    if is_email(address) and len(address) <= LENGTHS["email"]:
+    if is_email(address) and len(address) <= MAX_FIELD_LENGTHS["email"]:
         return account.email
     return f"{account.idnumber}@{NO_MAIL_DOMAIN}"

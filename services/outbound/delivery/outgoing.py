@@ -10,17 +10,17 @@ from typing import Final
 
 from shared.config_types.connections import Connection
 from shared.errors import StorageUnavailableError
-from shared.transport.local import opened, read_block, storage_explained
-from shared.transport.names import decoded, is_safe
-from shared.transport.remote import LaterRemote
-from shared.transport.rounds import Line
+from shared.transport.local import open_local_file, read_block, translate_storage_errors
+from shared.transport.names import decode_name, is_safe
+from shared.transport.remote import LazyRemote
+from shared.transport.rounds import PollTarget
 
-TICK_NS: Final = 2_000_000_000
+MTIME_RESOLUTION_NS: Final = 2_000_000_000
 """Coarsest time stamps of file systems in use."""
 
 
 @dataclass(frozen=True, slots=True)
-class Outgoing:
+class OutgoingFile:
     """A file to be delivered, as it was when it was read."""
 
     path: Path
@@ -34,87 +34,87 @@ class Outgoing:
         return self.path.name
 
     @property
-    def unchanged(self) -> bool:
+    def is_unchanged(self) -> bool:
         """Whether the file is unchanged since it was read."""
-        return _state(self.path) == (self.size, self.mtime_ns)
+        return _stat_signature(self.path) == (self.size, self.mtime_ns)
 
 
-class Place:
+class DeliveryTarget:
     """One connection, its local outbound folder, and a cache of the files already delivered."""
 
-    def __init__(self, line: Line, connection: Connection, local: Path) -> None:
+    def __init__(self, line: PollTarget, connection: Connection, local: Path) -> None:
         self.line = line
         self.connection = connection
         self.folder = connection.deliver_to
         self.key = f"{line.folder}:{self.folder}"
-        self.remote = LaterRemote(connection)
+        self.remote = LazyRemote(connection)
         self._local = local
-        self._known: dict[str, tuple[int, int]] = {}
-        self._quiet: tuple[int, int] | None = None
+        self._delivered: dict[str, tuple[int, int]] = {}
+        self._idle_signature: tuple[int, int] | None = None
 
-    def has_news(self) -> bool:
+    def has_new_files(self) -> bool:
         """Whether there is a file to deliver, or an error that a poll would report.
 
         An unchanged folder is not listed again, because files enter it by being renamed.
         """
-        state = _state(self._local)
-        if state is not None and state == self._quiet:
+        signature = _stat_signature(self._local)
+        if signature is not None and signature == self._idle_signature:
             return False
         try:
-            news = any(self._new())
+            has_new = any(self._new_paths())
         except StorageUnavailableError:
             return True
         # A change within the timestamp resolution could be followed by another with the same time.
-        settled = state is not None and time.time_ns() - state[1] > TICK_NS
-        self._quiet = state if settled and not news else None
-        return news
+        is_stable = signature is not None and time.time_ns() - signature[1] > MTIME_RESOLUTION_NS
+        self._idle_signature = signature if is_stable and not has_new else None
+        return has_new
 
-    def _new(self) -> Iterator[Path]:
+    def _new_paths(self) -> Iterator[Path]:
         """Yield the files that are not known to have been delivered as they are now."""
-        with storage_explained():
+        with translate_storage_errors():
             if not self._local.is_dir():
                 return
             with os.scandir(self._local) as items:
                 names = sorted(item.name for item in items if item.is_file())
         for name in names:
             path = self._local / name
-            if decoded(os.fsencode(name)) and is_safe(name) and self._known.get(name) != _state(path):
+            if decode_name(os.fsencode(name)) and is_safe(name) and self._delivered.get(name) != _stat_signature(path):
                 yield path
 
-    def read(self) -> tuple[list[Outgoing], StorageUnavailableError | None]:
+    def read_new_files(self) -> tuple[list[OutgoingFile], StorageUnavailableError | None]:
         """Return the new files with their checksums, and the error if any could not be read."""
-        files: list[Outgoing] = []
+        files: list[OutgoingFile] = []
         unreadable: StorageUnavailableError | None = None
-        for path in self._new():
+        for path in self._new_paths():
             try:
-                if file := _read(path):
+                if file := _read_file(path):
                     files.append(file)
             except StorageUnavailableError as error:
                 unreadable = error
         return files, unreadable
 
-    def know(self, files: Iterable[Outgoing]) -> None:
+    def mark_delivered(self, files: Iterable[OutgoingFile]) -> None:
         """Cache these files as delivered, so that they are skipped while unchanged."""
-        self._known |= {file.name: (file.size, file.mtime_ns) for file in files}
+        self._delivered |= {file.name: (file.size, file.mtime_ns) for file in files}
 
 
-def _state(path: Path) -> tuple[int, int] | None:
+def _stat_signature(path: Path) -> tuple[int, int] | None:
     try:
-        said = path.stat()
+        stat = path.stat()
     except FileNotFoundError:
         return None
-    return said.st_size, said.st_mtime_ns
+    return stat.st_size, stat.st_mtime_ns
 
 
-def _read(path: Path) -> Outgoing | None:
+def _read_file(path: Path) -> OutgoingFile | None:
     """Compute a file's checksum. Return None if it has been removed or is being written."""
-    with storage_explained():
-        before = _state(path)
+    with translate_storage_errors():
+        before = _stat_signature(path)
     if before is None:
         return None
     digest = hashlib.sha256()
-    with opened(path) as file:
+    with open_local_file(path) as file:
         while block := read_block(file):
             digest.update(block)
-    outgoing = Outgoing(path, *before, digest.hexdigest())
-    return outgoing if outgoing.unchanged else None
+    outgoing = OutgoingFile(path, *before, digest.hexdigest())
+    return outgoing if outgoing.is_unchanged else None

@@ -11,24 +11,24 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.schema import DELIVERED
 
 
-async def held(
+async def find_delivered(
     connection: AsyncConnection, vpd: str, folder: str, files: Sequence[tuple[str, str]]
 ) -> set[tuple[str, str]]:
     """Return which of these files, given as name and SHA-256, were delivered before."""
-    names, sums = [name for name, _ in files], [sha256 for _, sha256 in files]
-    rows = await connection.execute(_HELD, {"vpd": vpd, "folder": folder, "name": names, "sha256": sums})
+    names, checksums = [name for name, _ in files], [sha256 for _, sha256 in files]
+    rows = await connection.execute(_FIND_DELIVERED, {"vpd": vpd, "folder": folder, "name": names, "sha256": checksums})
     return {(row.name, row.sha256) for row in rows}
 
 
-async def note(
-    connection: AsyncConnection, vpd: str, folder: str, name: str, sha256: str, size: int, moment: datetime
+async def record_delivery(
+    connection: AsyncConnection, vpd: str, folder: str, name: str, sha256: str, size: int, now: datetime
 ) -> None:
     """Record that a file was delivered completely."""
-    row = insert(DELIVERED).values(vpd=vpd, folder=folder, name=name, sha256=sha256, size=size, delivered_at=moment)
+    row = insert(DELIVERED).values(vpd=vpd, folder=folder, name=name, sha256=sha256, size=size, delivered_at=now)
     await connection.execute(row.on_conflict_do_nothing())
 
 
-_HELD: Final = text(
+_FIND_DELIVERED: Final = text(
     "SELECT d.name, d.sha256 FROM outbound.delivered d JOIN unnest(CAST(:name AS text[]), CAST(:sha256 AS text[])) "
     "AS f(name, sha256) ON (d.vpd, d.folder, d.name, d.sha256) = (:vpd, :folder, f.name, f.sha256)"
 )

@@ -8,16 +8,16 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.gates import ACCOUNT_GATE, GATE
+from services.outbound.gates import ACCOUNT_BARRIER, FILE_BARRIER
 from shared.events import HierarchyChanged, Person
 from shared.lms.writer_port import HierarchyItem, JobAssignment
 
 
 @dataclass(frozen=True, slots=True)
-class ItemRow:
+class HierarchyRow:
     """An organisation or position: its latest event, its accepted state and its last refusal code."""
 
-    said: HierarchyChanged
+    event: HierarchyChanged
     seen: HierarchyItem | None
     refused: str = ""
 
@@ -37,7 +37,7 @@ class JobsRow:
 
 
 @dataclass(frozen=True, slots=True)
-class NotedJobs:
+class JobsResult:
     """The result of syncing one person's jobs.
 
     ``refers_to``: their dependencies, named as for ``requeue_dependents``. ``moved``: jobs that changed.
@@ -51,12 +51,12 @@ class NotedJobs:
     refers_to: tuple[str, ...] = ()
     done: bool = True
     moved: tuple[JobAssignment, ...] = ()
-    unsure: bool = False
-    told: str = ""
+    outcome_unknown: bool = False
+    reported_refusal: str = ""
 
 
 @dataclass(frozen=True, slots=True)
-class Holding:
+class JobHolder:
     """A job that the LMS holds for a person. ``claimed_by`` is the file that still gives it to them, or None."""
 
     person_id: str
@@ -64,51 +64,51 @@ class Holding:
     claimed_by: int | None
 
 
-async def items(connection: AsyncConnection, vpd: str, rows: int) -> list[ItemRow]:
+async def load_pending_items(connection: AsyncConnection, vpd: str, rows: int) -> list[HierarchyRow]:
     """Return hierarchy items that may be out of date, organisations first."""
     return [
-        ItemRow(
+        HierarchyRow(
             msgspec.convert(row.said, HierarchyChanged), msgspec.convert(row.seen, HierarchyItem | None), row.refused
         )
         for row in await connection.execute(_ITEMS, {"vpd": vpd, "rows": rows})
     ]
 
 
-async def known_items(connection: AsyncConnection, vpd: str, keys: Sequence[tuple[str, str]]) -> set[tuple[str, str]]:
+async def find_existing_items(connection: AsyncConnection, vpd: str, keys: Sequence[tuple[str, str]]) -> set[tuple[str, str]]:
     """Return which of these (kind, ESR's key) the LMS holds and ESR still has."""
     values = {"vpd": vpd, "kind": [kind for kind, _ in keys], "key": [key for _, key in keys]}
     return {(row.kind, row.key) for row in await connection.execute(_KNOWN_ITEMS, values)}
 
 
-async def note_items(
-    connection: AsyncConnection, vpd: str, noted: Sequence[tuple[ItemRow, HierarchyItem | None, str]]
+async def save_item_results(
+    connection: AsyncConnection, vpd: str, results: Sequence[tuple[HierarchyRow, HierarchyItem | None, str]]
 ) -> None:
     """Store each item's accepted state or refusal code, and requeue the jobs that depend on it."""
-    if not noted:
+    if not results:
         return
-    ordered = sorted(noted, key=lambda one: (one[0].said.kind, one[0].said.key))
+    ordered = sorted(results, key=lambda result: (result[0].event.kind, result[0].event.key))
     await connection.execute(
-        _NOTE_ITEMS,
+        _SAVE_ITEMS,
         {
             "vpd": vpd,
-            "kind": [row.said.kind for row, _, _ in ordered],
-            "key": [row.said.key for row, _, _ in ordered],
-            "revision": [row.said.revision for row, _, _ in ordered],
+            "kind": [row.event.kind for row, _, _ in ordered],
+            "key": [row.event.key for row, _, _ in ordered],
+            "revision": [row.event.revision for row, _, _ in ordered],
             "seen": [msgspec.json.encode(item).decode() if item else None for _, item, _ in ordered],
             "refused": [code for _, _, code in ordered],
         },
     )
     prefix = len(vpd) + 1
-    await wake(connection, vpd, [f"{row.said.kind}/{vpd}-{row.said.key}" for row, _, _ in ordered])
-    there = [item.idnumber[prefix:] for _, item, _ in ordered if item is not None and item.kind == "organisation"]
-    gone = [row.said.key for row, _, _ in ordered if not row.said.active]
-    if there:
-        await connection.execute(_WAKE_CHILDREN, {"vpd": vpd, "keys": there})
-    if gone:
-        await connection.execute(_WAKE_ORPHANS, {"vpd": vpd, "keys": gone})
+    await requeue_dependents(connection, vpd, [f"{row.event.kind}/{vpd}-{row.event.key}" for row, _, _ in ordered])
+    accepted_keys = [item.idnumber[prefix:] for _, item, _ in ordered if item is not None and item.kind == "organisation"]
+    ended_keys = [row.event.key for row, _, _ in ordered if not row.event.active]
+    if accepted_keys:
+        await connection.execute(_REQUEUE_CHILDREN, {"vpd": vpd, "keys": accepted_keys})
+    if ended_keys:
+        await connection.execute(_REQUEUE_ORPHANS, {"vpd": vpd, "keys": ended_keys})
 
 
-async def people(connection: AsyncConnection, vpd: str, rows: int) -> list[JobsRow]:
+async def load_pending_people(connection: AsyncConnection, vpd: str, rows: int) -> list[JobsRow]:
     """Return people with an account whose jobs may be out of date."""
     return [
         JobsRow(
@@ -124,71 +124,71 @@ async def people(connection: AsyncConnection, vpd: str, rows: int) -> list[JobsR
     ]
 
 
-async def jobs_of(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, list[str]]:
+async def load_active_jobs(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, list[str]]:
     """Return the idnumbers of these people's jobs that are in the LMS, primary job first.
 
     Leavers are omitted: they manage nobody, although their jobs stay in the LMS.
     """
-    found: dict[str, list[str]] = {}
-    for row in await connection.execute(_JOBS_OF, {"vpd": vpd, "person_id": sorted(set(people))}):
+    by_person: dict[str, list[str]] = {}
+    for row in await connection.execute(_ACTIVE_JOBS, {"vpd": vpd, "person_id": sorted(set(people))}):
         person = msgspec.convert(row.person, Person)
         if person.state == "employee" and not row.closed:
-            wanted = [f"{vpd}-{job.assignment_id}" for job in person.jobs]
-            found[row.person_id] = [job for job in wanted if job in row.jobs]
-    return found
+            desired = [f"{vpd}-{job.assignment_id}" for job in person.jobs]
+            by_person[row.person_id] = [job for job in desired if job in row.jobs]
+    return by_person
 
 
-async def held_by_others(connection: AsyncConnection, vpd: str, jobs: Mapping[str, str]) -> list[Holding]:
+async def find_other_holders(connection: AsyncConnection, vpd: str, jobs: Mapping[str, str]) -> list[JobHolder]:
     """Return the jobs (given as person ID by idnumber) that the LMS holds for someone else."""
     prefix = len(vpd) + 1
-    found: list[Holding] = []
+    holders: list[JobHolder] = []
     for row in await connection.execute(_HOLDERS, {"vpd": vpd, "jobs": sorted(jobs)}):
         person = msgspec.convert(row.person, Person)
         claimed = set() if person.same_as else {job.assignment_id for job in person.jobs}
         for key, job in msgspec.convert(row.jobs, dict[str, JobAssignment]).items():
             if jobs.get(key, row.person_id) != row.person_id:
-                found.append(Holding(row.person_id, job, row.file_no if key[prefix:] in claimed else None))
-    return found
+                holders.append(JobHolder(row.person_id, job, row.file_no if key[prefix:] in claimed else None))
+    return holders
 
 
-async def note_given_up(connection: AsyncConnection, vpd: str, given_up: Sequence[Holding]) -> None:
+async def record_released_jobs(connection: AsyncConnection, vpd: str, released: Sequence[JobHolder]) -> None:
     """Record that these jobs were removed from their former holders in the LMS."""
-    for one in sorted(given_up, key=lambda one: (one.person_id, one.job.idnumber)):
-        await connection.execute(_GIVEN_UP, {"vpd": vpd, "person_id": one.person_id, "job": one.job.idnumber})
+    for holder in sorted(released, key=lambda holder: (holder.person_id, holder.job.idnumber)):
+        await connection.execute(_RELEASE_JOB, {"vpd": vpd, "person_id": holder.person_id, "job": holder.job.idnumber})
 
 
-async def note_jobs(connection: AsyncConnection, vpd: str, noted: Sequence[NotedJobs]) -> None:
+async def save_job_results(connection: AsyncConnection, vpd: str, results: Sequence[JobsResult]) -> None:
     """Store people's jobs as accepted, and requeue the people they manage if any changed."""
-    ordered = sorted(noted, key=lambda one: one.person_id)
+    ordered = sorted(results, key=lambda result: result.person_id)
     await connection.execute(
-        _NOTE_JOBS,
+        _SAVE_JOBS,
         {
             "vpd": vpd,
-            "person_id": [one.person_id for one in ordered],
-            "revision": [one.revision for one in ordered],
-            "jobs": [msgspec.json.encode(one.jobs).decode() for one in ordered],
-            "refused": [one.refused for one in ordered],
-            "refers_to": [msgspec.json.encode(one.refers_to).decode() for one in ordered],
-            "done": [one.done for one in ordered],
+            "person_id": [result.person_id for result in ordered],
+            "revision": [result.revision for result in ordered],
+            "jobs": [msgspec.json.encode(result.jobs).decode() for result in ordered],
+            "refused": [result.refused for result in ordered],
+            "refers_to": [msgspec.json.encode(result.refers_to).decode() for result in ordered],
+            "done": [result.done for result in ordered],
         },
     )
-    moved = {name for one in ordered for job in one.moved for name in (job.idnumber, f"manager/{job.account}")}
-    await wake(connection, vpd, sorted(moved))
+    moved = {name for result in ordered for job in result.moved for name in (job.idnumber, f"manager/{job.account}")}
+    await requeue_dependents(connection, vpd, sorted(moved))
 
 
-async def wake(connection: AsyncConnection, vpd: str, names: Sequence[str]) -> None:
+async def requeue_dependents(connection: AsyncConnection, vpd: str, names: Sequence[str]) -> None:
     """Requeue the people whose jobs refer to any of these names.
 
     A name is a job's idnumber, ``manager/<account>``, ``organisation/<idnumber>`` or ``position/<idnumber>``.
     """
     if names:
         values: dict[str, Any] = {"vpd": vpd, "names": list(names)}
-        await connection.execute(_WAKE, values)
+        await connection.execute(_REQUEUE_DEPENDENTS, values)
 
 
 _ITEMS: Final = text(
     "SELECT h.said, h.seen, h.refused FROM outbound.hierarchy h "
-    f"WHERE h.vpd = :vpd AND h.dirty AND {GATE.format(row='h')} "
+    f"WHERE h.vpd = :vpd AND h.dirty AND {FILE_BARRIER.format(row='h')} "
     "ORDER BY h.kind, h.key LIMIT :rows"
 )
 
@@ -198,12 +198,12 @@ _KNOWN_ITEMS: Final = text(
     "AND COALESCE(CAST(h.said->>'active' AS boolean), true)"
 )
 
-_WAKE_ORPHANS: Final = text(
+_REQUEUE_ORPHANS: Final = text(
     "UPDATE outbound.hierarchy h SET dirty = true WHERE h.vpd = :vpd AND h.kind = 'organisation' "
     "AND h.said->>'parent' = ANY(CAST(:keys AS text[])) AND h.seen->>'parent' <> ''"
 )
 
-_NOTE_ITEMS: Final = text(
+_SAVE_ITEMS: Final = text(
     "UPDATE outbound.hierarchy h SET seen = COALESCE(CAST(t.seen AS jsonb), h.seen), "
     "refused = CASE WHEN h.revision = t.revision THEN t.refused ELSE h.refused END, "
     "dirty = h.dirty AND h.revision <> t.revision "
@@ -212,7 +212,7 @@ _NOTE_ITEMS: Final = text(
     "WHERE h.vpd = :vpd AND (h.kind, h.key) = (t.kind, t.key)"
 )
 
-_WAKE_CHILDREN: Final = text(
+_REQUEUE_CHILDREN: Final = text(
     "UPDATE outbound.hierarchy h SET dirty = true WHERE h.vpd = :vpd AND h.kind = 'organisation' "
     "AND h.said->>'parent' = ANY(CAST(:keys AS text[])) AND h.seen->>'parent' = ''"
 )
@@ -220,11 +220,11 @@ _WAKE_CHILDREN: Final = text(
 _PEOPLE: Final = text(
     "SELECT a.person_id, a.revision, a.file_no, a.person, CAST(a.seen->>'suspended' AS boolean) AS closed, a.jobs, "
     "a.jobs_refused FROM outbound.accounts a "
-    f"WHERE a.vpd = :vpd AND a.jobs_dirty AND a.seen IS NOT NULL AND {ACCOUNT_GATE} "
+    f"WHERE a.vpd = :vpd AND a.jobs_dirty AND a.seen IS NOT NULL AND {ACCOUNT_BARRIER} "
     "ORDER BY a.person_id LIMIT :rows"
 )
 
-_JOBS_OF: Final = text(
+_ACTIVE_JOBS: Final = text(
     "SELECT a.person_id, a.person, COALESCE(CAST(a.seen->>'suspended' AS boolean), true) AS closed, "
     "ARRAY(SELECT jsonb_object_keys(a.jobs)) AS jobs FROM outbound.accounts a "
     "WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:person_id AS text[]))"
@@ -235,12 +235,12 @@ _HOLDERS: Final = text(
     "WHERE a.vpd = :vpd AND a.jobs ?| CAST(:jobs AS text[])"
 )
 
-_GIVEN_UP: Final = text(
+_RELEASE_JOB: Final = text(
     "UPDATE outbound.accounts SET jobs = jobs - CAST(:job AS text), jobs_dirty = true "
     "WHERE vpd = :vpd AND person_id = :person_id"
 )
 
-_NOTE_JOBS: Final = text(
+_SAVE_JOBS: Final = text(
     "UPDATE outbound.accounts a SET jobs = CAST(t.jobs AS jsonb), "
     "refers_to = ARRAY(SELECT jsonb_array_elements_text(CAST(t.refers_to AS jsonb))), "
     "jobs_refused = CASE WHEN a.revision = t.revision THEN t.refused ELSE a.jobs_refused END, "
@@ -250,7 +250,7 @@ _NOTE_JOBS: Final = text(
     "AS t(person_id, revision, jobs, refused, refers_to, done) WHERE a.vpd = :vpd AND a.person_id = t.person_id"
 )
 
-_WAKE: Final = text(
+_REQUEUE_DEPENDENTS: Final = text(
     "UPDATE outbound.accounts a SET jobs_dirty = true "
     "WHERE a.vpd = :vpd AND a.refers_to <> '{}' AND a.refers_to && CAST(:names AS text[])"
 )

@@ -8,8 +8,8 @@ from typing import Any, Final, Literal
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.gates import GATE
-from shared.lms.writer_port import Answer
+from services.outbound.gates import FILE_BARRIER
+from shared.lms.writer_port import OperationResult
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,50 +35,50 @@ class DeliveryRow:
         return (self.withdraw, self.kind)
 
 
-async def deliveries(connection: AsyncConnection, vpd: str, day: date, rows: int) -> list[DeliveryRow]:
+async def load_pending_deliveries(connection: AsyncConnection, vpd: str, day: date, rows: int) -> list[DeliveryRow]:
     """Return pending achievements of people with an account, grouped by step, each person's oldest first.
 
     They are read person by person, so that a trust's first night does not scan all pending rows for each batch. Those
     dated after the business ``day`` wait, because an LMS would refuse them or certify too early.
     """
-    found = [
+    pending = [
         DeliveryRow(
             row.person_id, row.owner, row.key, row.revision, row.kind, row.content, row.state == "withdrawing", row.code
         )
-        for row in await connection.execute(_WANTED, {"vpd": vpd, "day": day.isoformat(), "rows": rows})
+        for row in await connection.execute(_PENDING, {"vpd": vpd, "day": day.isoformat(), "rows": rows})
     ]
-    return sorted(found, key=lambda row: (not row.withdraw, row.kind))
+    return sorted(pending, key=lambda row: (not row.withdraw, row.kind))
 
 
-async def note_deliveries(connection: AsyncConnection, vpd: str, answers: Sequence[tuple[DeliveryRow, Answer]]) -> None:
+async def save_results(connection: AsyncConnection, vpd: str, results: Sequence[tuple[DeliveryRow, OperationResult]]) -> None:
     """Store what the LMS accepted, as which kind, and what it refused. Unknown outcomes stay pending."""
-    known = [(row, answer) for row, answer in answers if answer.status != "unknown"]
+    known = [(row, result) for row, result in results if result.status != "unknown"]
     await connection.execute(
-        _DELIVERED,
+        _SAVE_RESULTS,
         {
             "vpd": vpd,
             "person_id": [row.person_id for row, _ in known],
             "key": [row.key for row, _ in known],
             "revision": [row.revision for row, _ in known],
             "kind": [row.kind for row, _ in known],
-            "state": [_state(row, answer) for row, answer in known],
-            "code": [answer.code for _, answer in known],
+            "state": [_resulting_state(row, result) for row, result in known],
+            "code": [result.code for _, result in known],
         },
     )
 
 
-async def wake(connection: AsyncConnection, vpd: str, owners: Sequence[str]) -> None:
+async def requeue_for_accounts(connection: AsyncConnection, vpd: str, owners: Sequence[str]) -> None:
     """Requeue deliveries that were refused because these accounts were suspended or missing."""
-    await connection.execute(_WOKEN, {"vpd": vpd, "owners": sorted(owners)})
+    await connection.execute(_REQUEUE, {"vpd": vpd, "owners": sorted(owners)})
 
 
-def _state(row: DeliveryRow, answer: Answer) -> str:
+def _resulting_state(row: DeliveryRow, result: OperationResult) -> str:
     if row.withdraw:  # a refused withdrawal stays delivered, with the refusal code
-        return "withdrawn" if answer.taken else "delivered"
-    return "delivered" if answer.taken else "refused"
+        return "withdrawn" if result.is_successful else "delivered"
+    return "delivered" if result.is_successful else "refused"
 
 
-_WANTED: Final = text(
+_PENDING: Final = text(
     "SELECT d.person_id, o.person_id AS owner, d.key, d.revision, d.kind, d.content, d.state, d.code "
     "FROM outbound.deliveries d CROSS JOIN LATERAL ("
     "SELECT COALESCE(NULLIF(a.person->>'same_as', ''), a.person_id) AS person_id FROM outbound.accounts a "
@@ -86,18 +86,18 @@ _WANTED: Final = text(
     "SELECT person_id, seen FROM outbound.accounts WHERE (vpd, person_id) = (d.vpd, a.person_id) LIMIT 1) o "
     "WHERE d.vpd = :vpd AND d.state IN ('wanted', 'withdrawing') AND d.content <> '{}' "
     "AND d.content->>'achieved_on' <= :day "
-    f"AND o.seen IS NOT NULL AND {GATE.format(row='d')} "
+    f"AND o.seen IS NOT NULL AND {FILE_BARRIER.format(row='d')} "
     "ORDER BY d.person_id, d.state DESC, d.kind, d.content->>'achieved_on', d.key LIMIT :rows"
 )
 
-_WOKEN: Final = text(
+_REQUEUE: Final = text(
     "UPDATE outbound.deliveries d SET state = 'wanted', code = '' FROM outbound.accounts a "
     "WHERE d.vpd = :vpd AND (a.vpd, a.person_id) = (d.vpd, d.person_id) "
     "AND d.state = 'refused' AND d.code IN ('account-suspended', 'unknown-account') "
     "AND COALESCE(NULLIF(a.person->>'same_as', ''), d.person_id) = ANY(CAST(:owners AS text[]))"
 )
 
-_DELIVERED: Final = text(
+_SAVE_RESULTS: Final = text(
     "UPDATE outbound.deliveries d SET kind = t.kind, state = t.state, code = t.code, "
     "there = d.there AND t.state <> 'withdrawn' "
     "FROM unnest(CAST(:person_id AS text[]), CAST(:key AS text[]), CAST(:revision AS bigint[]), "

@@ -12,11 +12,11 @@ from pydantic import BaseModel
 
 from shared.config import TrustConfig
 
-ROUNDS: Final = 200_000
+PBKDF2_ITERATIONS: Final = 200_000
 """Slows brute-force attacks on a weak password by anyone who can read the stored hash."""
 
 
-class Credentials:
+class CredentialFingerprint:
     """Fingerprints the settings of a trust's LMS and directory, and the secret files they name."""
 
     def __init__(self, trust: TrustConfig) -> None:
@@ -30,35 +30,35 @@ class Credentials:
         digest = hashlib.sha256()
         for section in self._sections:
             digest.update(section.model_dump_json().encode())
-            for path in _files(section):
-                digest.update(_content(path))
+            for path in _secret_paths(section):
+                digest.update(_file_digest(path))
         return digest.digest()
 
 
-async def sealed(credentials: bytes) -> str:
+async def hash_credentials(credentials: bytes) -> str:
     """Return a salted hash of the fingerprint that is safe to store."""
-    return await asyncio.to_thread(_seal, credentials, secrets.token_hex(16))
+    return await asyncio.to_thread(_salted_hash, credentials, secrets.token_hex(16))
 
 
-async def fits(credentials: bytes, seal: str) -> bool:
+async def verify_credentials(credentials: bytes, stored_hash: str) -> bool:
     """Whether a stored hash matches these credentials."""
-    return bool(seal) and await asyncio.to_thread(_seal, credentials, seal.partition("$")[0]) == seal
+    return bool(stored_hash) and await asyncio.to_thread(_salted_hash, credentials, stored_hash.partition("$")[0]) == stored_hash
 
 
 @lru_cache(maxsize=1024)
-def _seal(credentials: bytes, salt: str) -> str:
-    return f"{salt}${hashlib.pbkdf2_hmac('sha256', credentials, salt.encode(), ROUNDS).hex()}"
+def _salted_hash(credentials: bytes, salt: str) -> str:
+    return f"{salt}${hashlib.pbkdf2_hmac('sha256', credentials, salt.encode(), PBKDF2_ITERATIONS).hex()}"
 
 
-def _files(section: BaseModel) -> Iterator[Path]:
+def _secret_paths(section: BaseModel) -> Iterator[Path]:
     for _, value in section:
         if isinstance(value, BaseModel):
-            yield from _files(value)
+            yield from _secret_paths(value)
         elif isinstance(value, Path):
             yield value
 
 
-def _content(path: Path) -> bytes:
+def _file_digest(path: Path) -> bytes:
     """Return a file's digest, or its read error, since that can change too."""
     try:
         return hashlib.sha256(path.read_bytes()).digest()

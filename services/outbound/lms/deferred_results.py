@@ -11,61 +11,61 @@ from sqlalchemy import text
 
 from services.outbound.learning import due as due_learning
 from shared import events
-from shared.db.unit import Work
-from shared.lms.writer_port import Channel, News, TellsLater
+from shared.db.unit import UnitOfWorkFactory
+from shared.lms.writer_port import Channel, DeferredResult, SupportsDeferredResults
 
 NO_CAUSE: Final = events.Cause("", "", 0)
 
 
-class NewsDesk:
+class DeferredResultHandler:
     """Records deferred results, mainly refusals of operations that were assumed to have succeeded."""
 
-    def __init__(self, work: Work, vpd: str, channels: Sequence[Channel]) -> None:
+    def __init__(self, work: UnitOfWorkFactory, vpd: str, channels: Sequence[Channel]) -> None:
         self._work = work
         self._vpd = vpd
-        self._tellers = [channel for channel in channels if isinstance(channel, TellsLater)]
+        self._drivers = [channel for channel in channels if isinstance(channel, SupportsDeferredResults)]
 
     @property
-    def expected(self) -> bool:
+    def is_supported(self) -> bool:
         """Whether any driver reports deferred results."""
-        return bool(self._tellers)
+        return bool(self._drivers)
 
     async def run(self) -> int:
         """Process every driver's new results. Return the number of refusals."""
-        told = [one for teller in self._tellers for one in await teller.news()]
-        refused = [one for one in told if one.answer.status == "rejected"]
+        results = [result for driver in self._drivers for result in await driver.fetch_deferred_results()]
+        refused = [result for result in results if result.result.status == "rejected"]
         if refused:
-            async with self._work.unit() as unit:
-                for one in sorted(refused, key=lambda news: (news.kind, news.key)):
-                    row = await unit.connection.execute(_STATEMENTS[one.kind], self._values(one))
-                    for found in row:
+            async with self._work.unit() as uow:
+                for result in sorted(refused, key=lambda item: (item.kind, item.key)):
+                    updated = await uow.connection.execute(_STATEMENTS[result.kind], self._query_params(result))
+                    for updated_row in updated:
                         event = events.DeliveryFailed(
-                            vpd=self._vpd, cause=NO_CAUSE, subject=one.key, code=one.answer.code
+                            vpd=self._vpd, cause=NO_CAUSE, subject=result.key, code=result.result.code
                         )
-                        unit.emit(event, one.key, found.revision, one.answer.code)
-        made = [self._person(one) for one in told if one.kind == "account" and one.answer.status == "applied"]
-        if made:
+                        uow.emit(event, result.key, updated_row.revision, result.result.code)
+        created = [self._person_id(result) for result in results if result.kind == "account" and result.result.status == "applied"]
+        if created:
             async with self._work.engine.begin() as connection:
-                await connection.execute(_FOUND, {"vpd": self._vpd, "people": sorted(made)})
-                await due_learning.wake(connection, self._vpd, made)
-        for teller in self._tellers:
-            await teller.noted()
+                await connection.execute(_CLEAR_NOT_FOUND, {"vpd": self._vpd, "people": sorted(created)})
+                await due_learning.requeue_for_accounts(connection, self._vpd, created)
+        for driver in self._drivers:
+            await driver.acknowledge_results()
         return len(refused)
 
-    def _values(self, one: News) -> dict[str, object]:
+    def _query_params(self, result: DeferredResult) -> dict[str, object]:
         tomorrow = self._work.clock.today() + timedelta(days=1)
         return {
             "vpd": self._vpd,
-            "key": self._person(one),
-            "idnumber": one.key,
-            "code": one.answer.code or "refused",
-        } | ({"there": one.answer.there, "tomorrow": tomorrow} if one.kind == "account" else {})
+            "key": self._person_id(result),
+            "idnumber": result.key,
+            "code": result.result.code or "refused",
+        } | ({"there": result.result.account_exists, "tomorrow": tomorrow} if result.kind == "account" else {})
 
-    def _person(self, one: News) -> str:
-        return one.key.removeprefix(f"{self._vpd}-")
+    def _person_id(self, result: DeferredResult) -> str:
+        return result.key.removeprefix(f"{self._vpd}-")
 
 
-_FOUND: Final = text(
+_CLEAR_NOT_FOUND: Final = text(
     "UPDATE outbound.accounts SET refused = '' "
     "WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) AND refused = 'unknown-account'"
 )

@@ -9,52 +9,52 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from services.outbound.accounts import due
 from services.outbound.schema import SITE_MEMORY
 from shared.db.bulk import build_bulk_insert
-from shared.lms.driver_state import Entries
+from shared.lms.driver_state import StateEntries
 from shared.lms.writer_port import Account
 
 
-class Records:
+class DriverStore:
     """Gives drivers the accounts as last accepted by the LMS, and storage for their own state."""
 
     def __init__(self, engine: AsyncEngine, vpd: str) -> None:
         self._engine = engine
         self._vpd = vpd
 
-    async def held(self, idnumber: str) -> Account | None:
+    async def get_account(self, idnumber: str) -> Account | None:
         """Return the account with an idnumber as the LMS last accepted it, or None."""
         async with self._engine.connect() as connection:
-            return await due.last_seen(connection, self._vpd, idnumber)
+            return await due.load_last_accepted(connection, self._vpd, idnumber)
 
-    def notebook(self, driver: str) -> "SiteMemory":
+    def driver_storage(self, driver: str) -> "DriverStateStorage":
         """Return the storage for a driver's state."""
-        return SiteMemory(self._engine, self._vpd, driver)
+        return DriverStateStorage(self._engine, self._vpd, driver)
 
 
-class SiteMemory:
+class DriverStateStorage:
     """Stores one driver's state in the database."""
 
     def __init__(self, engine: AsyncEngine, vpd: str, driver: str) -> None:
         self._engine = engine
-        self._whose = {"vpd": vpd, "driver": driver}
+        self._scope = {"vpd": vpd, "driver": driver}
 
-    async def load(self) -> Entries:
+    async def load(self) -> StateEntries:
         """Return all entries."""
         async with self._engine.connect() as connection:
-            return {row.key: row.said for row in await connection.execute(_LOAD, self._whose)}
+            return {row.key: row.said for row in await connection.execute(_LOAD, self._scope)}
 
-    async def save(self, changed: Entries) -> None:
+    async def save(self, changed: StateEntries) -> None:
         """Save all changes in one transaction. A value of None deletes its entry."""
-        said = {key: msgspec.json.encode(value).decode() for key, value in sorted(changed.items()) if value is not None}
-        entries: dict[str, Any] = {"key": list(said), "said": list(said.values())}
+        encoded = {key: msgspec.json.encode(value).decode() for key, value in sorted(changed.items()) if value is not None}
+        entries: dict[str, Any] = {"key": list(encoded), "said": list(encoded.values())}
         async with self._engine.begin() as connection:
-            await connection.execute(_KEEP, self._whose | entries)
-            await connection.execute(_DROP, self._whose | {"keys": [key for key in changed if key not in said]})
+            await connection.execute(_UPSERT, self._scope | entries)
+            await connection.execute(_DELETE, self._scope | {"keys": [key for key in changed if key not in encoded]})
 
 
 _LOAD: Final = text("SELECT key, said FROM outbound.site_memory WHERE vpd = :vpd AND driver = :driver")
 
-_KEEP: Final = build_bulk_insert(SITE_MEMORY, ("key", "said"), scalars=("vpd", "driver"), on_conflict="update")
+_UPSERT: Final = build_bulk_insert(SITE_MEMORY, ("key", "said"), scalars=("vpd", "driver"), on_conflict="update")
 
-_DROP: Final = text(
+_DELETE: Final = text(
     "DELETE FROM outbound.site_memory WHERE vpd = :vpd AND driver = :driver AND key = ANY(CAST(:keys AS text[]))"
 )

@@ -12,74 +12,74 @@ from typing import Final, Literal
 from sqlalchemy import TextClause, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.lms.site import Site
+from services.outbound.lms.site import LmsDrivers
 from services.outbound.schema import REFUSED_LEARNING
 from shared import events
-from shared.db.unit import Unit
-from shared.lms.writer_port import TellsLater
+from shared.db.unit import UnitOfWork
+from shared.lms.writer_port import SupportsDeferredResults
 
 NO_CAUSE: Final = events.Cause("", "", 0)
 
-Part = Literal["accounts", "jobs", "learning"]
+SyncPart = Literal["accounts", "jobs", "learning"]
 
-SOME: Final = 100
+DAILY_SAMPLE_SIZE: Final = 100
 """Refusals retried per code each day. A trust may have thousands that nobody intends to fix."""
 
 
-async def try_some(connection: AsyncConnection, vpd: str, site: Site) -> None:
+async def retry_sample(connection: AsyncConnection, vpd: str, site: LmsDrivers) -> None:
     """Retry a sample of the refusals for each code.
 
     Drivers with deferred results are skipped, because a retry would look successful every day until the import ran.
     They wait for an operator's retry.
     """
-    drivers: dict[Part, object] = {"accounts": site.accounts, "jobs": site.jobs, "learning": site.learning}
+    drivers: dict[SyncPart, object] = {"accounts": site.accounts, "jobs": site.jobs, "learning": site.learning}
     for part, driver in drivers.items():
-        if not isinstance(driver, TellsLater):
-            await _try(connection, vpd, part, some=SOME)
+        if not isinstance(driver, SupportsDeferredResults):
+            await _requeue(connection, vpd, part, sample_size=DAILY_SAMPLE_SIZE)
 
 
-async def try_all(connection: AsyncConnection, vpd: str) -> None:
+async def retry_all(connection: AsyncConnection, vpd: str) -> None:
     """Retry everything that was refused."""
-    for part in _AGAIN:
-        await _try(connection, vpd, part)
+    for part in _REQUEUE:
+        await _requeue(connection, vpd, part)
 
 
-class Followers:
+class RefusalRetrier:
     """Retries all refusals with a code as soon as the LMS accepts one of them.
 
     Each code is retried at most once a day, or items still refused would be retried after every success.
     """
 
-    def __init__(self, vpd: str, part: Part, driver: object) -> None:
+    def __init__(self, vpd: str, part: SyncPart, driver: object) -> None:
         self._vpd = vpd
-        self._part: Part = part
-        self._tells_later = isinstance(driver, TellsLater)
-        self._followed: dict[str, date] = {}
+        self._part: SyncPart = part
+        self._has_deferred_results = isinstance(driver, SupportsDeferredResults)
+        self._retried_on: dict[str, date] = {}
 
-    async def follow(self, connection: AsyncConnection, taken: Iterable[str], day: date) -> None:
+    async def retry_resolved(self, connection: AsyncConnection, previous_codes: Iterable[str], day: date) -> None:
         """Retry by code. ``previous_codes`` holds the earlier refusal code, if any, of each item just accepted."""
-        codes = sorted({code for code in taken if code and self._followed.get(code) != day})
-        if codes and not self._tells_later:
-            self._followed |= dict.fromkeys(codes, day)
-            await _try(connection, self._vpd, self._part, codes=codes)
+        codes = sorted({code for code in previous_codes if code and self._retried_on.get(code) != day})
+        if codes and not self._has_deferred_results:
+            self._retried_on |= dict.fromkeys(codes, day)
+            await _requeue(connection, self._vpd, self._part, codes=codes)
 
 
-def tell(unit: Unit, vpd: str, subject: str, revision: int, code: str, before: str = "") -> None:
+def publish_refusal(uow: UnitOfWork, vpd: str, subject: str, revision: int, code: str, previous_code: str = "") -> None:
     """Publish a refusal, unless it has the same code as the previous one."""
-    if code != before:
+    if code != previous_code:
         event = events.DeliveryFailed(vpd=vpd, cause=NO_CAUSE, subject=subject, code=code)
-        unit.emit(event, subject, revision, *([code] if before else []))
+        uow.emit(event, subject, revision, *([code] if previous_code else []))
 
 
-async def _try(
-    connection: AsyncConnection, vpd: str, part: Part, *, some: int | None = None, codes: list[str] | None = None
+async def _requeue(
+    connection: AsyncConnection, vpd: str, part: SyncPart, *, sample_size: int | None = None, codes: list[str] | None = None
 ) -> None:
-    await connection.execute(_AGAIN[part], {"vpd": vpd, "some": some, "codes": codes})
+    await connection.execute(_REQUEUE[part], {"vpd": vpd, "some": sample_size, "codes": codes})
     if part == "jobs":
-        await connection.execute(_ITEMS, {"vpd": vpd})
+        await connection.execute(_REQUEUE_ITEMS, {"vpd": vpd})
 
 
-def _again(table: str, key: str, code: str, where: str, change: str) -> TextClause:
+def _build_requeue(table: str, key: str, code: str, where: str, change: str) -> TextClause:
     """Return the SQL that requeues refused rows. They are locked in key order, as everywhere."""
     return text(f"""
 WITH refused AS (
@@ -95,13 +95,13 @@ UPDATE outbound.{table} SET {change} WHERE vpd = :vpd AND ({key}) IN (SELECT {ke
 """)  # noqa: S608 - made of constants
 
 
-_AGAIN: Final[Mapping[Part, TextClause]] = {
-    "accounts": _again("accounts", "person_id", "refused", "refused <> ''", "dirty = true"),
-    "jobs": _again("accounts", "person_id", "jobs_refused", "jobs_refused <> ''", "jobs_dirty = true"),
-    "learning": _again(
+_REQUEUE: Final[Mapping[SyncPart, TextClause]] = {
+    "accounts": _build_requeue("accounts", "person_id", "refused", "refused <> ''", "dirty = true"),
+    "jobs": _build_requeue("accounts", "person_id", "jobs_refused", "jobs_refused <> ''", "jobs_dirty = true"),
+    "learning": _build_requeue(
         "deliveries", "person_id, key", "code", f"state = 'refused' AND {REFUSED_LEARNING}", "state = 'wanted'"
     ),
 }
 
-_ITEMS: Final = text("UPDATE outbound.hierarchy SET dirty = true WHERE vpd = :vpd AND refused <> ''")
+_REQUEUE_ITEMS: Final = text("UPDATE outbound.hierarchy SET dirty = true WHERE vpd = :vpd AND refused <> ''")
 """Requeues all refused organisations and positions: there are few, and others depend on them."""

@@ -8,22 +8,22 @@ from typing import Any
 
 from shared.clock import Clock
 from shared.config import TrustConfig
-from shared.config.secret_file import secret
-from shared.lms.contexts import Records, WriterContext
+from shared.config.secret_file import create_secret_reader
+from shared.lms.contexts import WriterRecords, WriterContext
 from shared.lms.registry import get_driver
-from shared.lms.throttle import Throttled
+from shared.lms.throttle import RateLimitedTransport
 from shared.lms.writer_port import Accounts, Channel, Jobs, Learning
 from shared.network.http_client import create_external_transport
 
 
 @dataclass(frozen=True, slots=True)
-class Site:
+class LmsDrivers:
     """The drivers of one trust's LMS. One driver may serve several parts."""
 
     accounts: Accounts
     jobs: Jobs | None
     learning: Learning | None
-    way: Throttled | None = None
+    transport: RateLimitedTransport | None = None
     """The rate-limited transport shared by all drivers."""
 
     @property
@@ -38,13 +38,13 @@ class Site:
             await channel.close()
 
 
-MakeSite = Callable[[TrustConfig, Path, Clock, Records], Awaitable[Site]]
+DriverFactory = Callable[[TrustConfig, Path, Clock, WriterRecords], Awaitable[LmsDrivers]]
 
 
-async def make_site(trust: TrustConfig, files: Path, clock: Clock, records: Records) -> Site:
+async def create_drivers(trust: TrustConfig, files: Path, clock: Clock, records: WriterRecords) -> LmsDrivers:
     """Return the drivers a trust has chosen. Raises ConfigurationError when a secret cannot be read."""
     lms = trust.lms
-    transport = Throttled(create_external_transport(), lms.calls_per_minute) if lms.url else None
+    transport = RateLimitedTransport(create_external_transport(), lms.calls_per_minute) if lms.url else None
     context = WriterContext(
         vpd=trust.vpd,
         settings=lms,
@@ -60,11 +60,11 @@ async def make_site(trust: TrustConfig, files: Path, clock: Clock, records: Reco
     # Validation has checked that each driver has the capability for its part.
     writers: dict[str, Any] = {name: await get_driver(name).create_writer(context) for name in sorted(lms.drivers)}
     jobs = writers[lms.jobs_driver] if lms.jobs_driver is not None else None
-    return Site(writers[lms.accounts_driver], jobs, writers[lms.learning_driver], transport)
+    return LmsDrivers(writers[lms.accounts_driver], jobs, writers[lms.learning_driver], transport)
 
 
 def _open_checked_secret(vpd: str, path: Path | None) -> Callable[[], str]:
     """Return a function that reads a secret, after reading it once so that a bad file is reported early."""
-    read = secret(vpd, path)
+    read = create_secret_reader(vpd, path)
     read()
     return read

@@ -18,80 +18,80 @@ from shared.lms.writer_port import Finding
 
 
 @dataclass(slots=True)
-class Standing:
+class LmsConnectionState:
     """The state of one LMS connection."""
 
-    keeper: str = ""
+    lease_holder: str = ""
     """The process that last held the lease."""
-    kept: bool = False
+    is_leased: bool = False
     """Whether the lease is still valid."""
     circuit: Circuit = field(default_factory=Circuit)
     findings: tuple[Finding, ...] = ()
-    tried_with: str = ""
+    credentials_hash: str = ""
     """Hash of the credentials in use when the last backoff began."""
     calls_until: float | None = 0.0
     """When the calls made so far stop counting towards the rate limit. None during a pass or after a crash."""
-    news_at: float = 0.0
-    looked_on: date | None = None
+    next_results_poll: float = 0.0
+    checked_on: date | None = None
 
 
-async def load(connection: AsyncConnection, vpds: Sequence[str]) -> dict[str, Standing]:
+async def load(connection: AsyncConnection, vpds: Sequence[str]) -> dict[str, LmsConnectionState]:
     """Return these trusts' connection states, with defaults for any never synced."""
     rows = (await connection.execute(_LOAD, {"vpds": list(vpds)})).all()
     now = monotonic()
-    standings = {vpd: Standing() for vpd in vpds}
-    for vpd, kept_by, kept, code, failures, findings, tried_with, waits, calls, news, looked_on in rows:
-        standings[vpd] = Standing(
+    states = {vpd: LmsConnectionState() for vpd in vpds}
+    for vpd, kept_by, is_leased, code, failures, findings, tried_with, waits, calls, results_in, looked_on in rows:
+        states[vpd] = LmsConnectionState(
             kept_by,
-            kept,
+            is_leased,
             Circuit(None if waits is None else now + waits, failures, code),
             tuple(msgspec.convert(findings, list[Finding])) if findings else (),
             tried_with,
             None if calls is None else now + calls,
-            now + news,
+            now + results_in,
             looked_on,
         )
-    return standings
+    return states
 
 
-async def take(connection: AsyncConnection, vpd: str, keeper: str, seconds: float) -> Standing | None:
+async def acquire_lease(connection: AsyncConnection, vpd: str, holder_id: str, seconds: float) -> LmsConnectionState | None:
     """Lease an LMS for ``seconds``. Return its previous state, or None if another process holds the lease."""
-    before = (await load(connection, [vpd]))[vpd]
-    taken = await connection.execute(_TAKE, {"vpd": vpd, "keeper": keeper, "seconds": seconds})
-    return before if taken.rowcount else None
+    previous = (await load(connection, [vpd]))[vpd]
+    result = await connection.execute(_ACQUIRE, {"vpd": vpd, "keeper": holder_id, "seconds": seconds})
+    return previous if result.rowcount else None
 
 
-async def go_on_keeping(connection: AsyncConnection, vpds: Sequence[str], keeper: str, seconds: float) -> None:
+async def renew_leases(connection: AsyncConnection, vpds: Sequence[str], holder_id: str, seconds: float) -> None:
     """Extend those of the leases that this process still holds."""
-    await connection.execute(_GO_ON, {"vpds": list(vpds), "keeper": keeper, "seconds": seconds})
+    await connection.execute(_RENEW, {"vpds": list(vpds), "keeper": holder_id, "seconds": seconds})
 
 
-async def save(connection: AsyncConnection, vpd: str, now: Standing) -> None:
+async def save(connection: AsyncConnection, vpd: str, state: LmsConnectionState) -> None:
     """Store the state of an LMS whose lease this process holds."""
-    moment, until, calls = monotonic(), now.circuit.until, now.calls_until
-    said: Mapping[str, object] = {
+    now_monotonic, until, calls = monotonic(), state.circuit.until, state.calls_until
+    params: Mapping[str, object] = {
         "vpd": vpd,
-        "keeper": now.keeper,
-        "waits": None if until is None else until - moment,
-        "code": now.circuit.code,
-        "failures": now.circuit.failures,
-        "findings": msgspec.json.encode(now.findings).decode(),
-        "tried_with": now.tried_with,
-        "calls": None if calls is None else calls - moment,
-        "news": now.news_at - moment,
-        "looked_on": now.looked_on,
+        "keeper": state.lease_holder,
+        "waits": None if until is None else until - now_monotonic,
+        "code": state.circuit.code,
+        "failures": state.circuit.failures,
+        "findings": msgspec.json.encode(state.findings).decode(),
+        "tried_with": state.credentials_hash,
+        "calls": None if calls is None else calls - now_monotonic,
+        "news": state.next_results_poll - now_monotonic,
+        "looked_on": state.checked_on,
     }
-    await connection.execute(_SAVE, said)
+    await connection.execute(_SAVE, params)
 
 
-async def end_pause(connection: AsyncConnection, vpd: str) -> None:
+async def end_backoff(connection: AsyncConnection, vpd: str) -> None:
     """Allow an LMS to be tried at once. The error code is retained until it succeeds."""
     await connection.execute(text("UPDATE outbound.sites SET waits_until = NULL WHERE vpd = :vpd"), {"vpd": vpd})
 
 
-async def begin_anew(connection: AsyncConnection) -> None:
+async def reset_all(connection: AsyncConnection) -> None:
     """Clear all leases and backoffs. Use only when no other process is running."""
-    await connection.execute(_ANEW)
+    await connection.execute(_RESET)
 
 
 _LOAD: Final = text("""
@@ -102,14 +102,14 @@ SELECT vpd, kept_by, COALESCE(kept_until > clock_timestamp(), false) AS kept, co
 FROM outbound.sites WHERE vpd = ANY(CAST(:vpds AS text[]))
 """)
 
-_TAKE: Final = text("""
+_ACQUIRE: Final = text("""
 INSERT INTO outbound.sites AS held (vpd, kept_by, kept_until)
 VALUES (:vpd, :keeper, clock_timestamp() + make_interval(secs => CAST(:seconds AS float8)))
 ON CONFLICT (vpd) DO UPDATE SET kept_by = excluded.kept_by, kept_until = excluded.kept_until, calls_until = NULL
 WHERE held.kept_by = excluded.kept_by OR held.kept_until IS NULL OR held.kept_until <= clock_timestamp()
 """)
 
-_GO_ON: Final = text("""
+_RENEW: Final = text("""
 UPDATE outbound.sites SET kept_until = clock_timestamp() + make_interval(secs => CAST(:seconds AS float8))
 WHERE vpd = ANY(CAST(:vpds AS text[])) AND kept_by = :keeper
 """)
@@ -122,7 +122,7 @@ UPDATE outbound.sites SET waits_until = clock_timestamp() + make_interval(secs =
 WHERE vpd = :vpd AND kept_by = :keeper
 """)
 
-_ANEW: Final = text(
+_RESET: Final = text(
     "UPDATE outbound.sites SET kept_by = '', kept_until = NULL, waits_until = NULL, code = '', failures = 0, "
     "findings = '[]'"
 )

@@ -11,38 +11,38 @@ from typing import Final
 
 from services.outbound.locks import trust_lock
 from services.outbound.towards_esr import store
-from services.outbound.towards_esr.delivery import Delivery
-from services.outbound.towards_esr.gather import KIND, Gatherer
-from services.outbound.towards_esr.numbers import LOCK, Numbers
+from services.outbound.towards_esr.delivery import CompletionFileDelivery
+from services.outbound.towards_esr.gather import COMPLETION_FILE_KIND, CompletionFileBuilder
+from services.outbound.towards_esr.numbers import WRITE_LOCK, SequenceGuard
 from shared.clock import Clock
 from shared.config import TrustConfig
-from shared.db.unit import Unit, Work
+from shared.db.unit import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.esr.profile import Profile
 
-_BY_POLICY: Final = ("waiting", "withheld", "overdue")
+_POLICY_DEPENDENT_STATES: Final = ("waiting", "withheld", "overdue")
 """States that a change to the trust's policy can affect."""
 
 
-class CompletionFiles:
+class CompletionFileService:
     """Writes and delivers the completion files of every trust."""
 
     def __init__(
-        self, work: Work, trusts: Sequence[TrustConfig], profiles: Mapping[str, Profile], files: Path, clock: Clock
+        self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], profiles: Mapping[str, Profile], files: Path, clock: Clock
     ) -> None:
         self._work = work
         self._trusts = {trust.vpd: trust for trust in trusts}
         self._profiles = profiles
-        self._delivery = Delivery(work, trusts, files)
+        self._delivery = CompletionFileDelivery(work, trusts, files)
         self._clock = clock
-        self.numbers = Numbers(work, trusts, profiles, files)
+        self.numbers = SequenceGuard(work, trusts, profiles, files)
 
     @property
     def waiting(self) -> Mapping[str, str]:
         """The error code that blocks each trust's files, by trust."""
         return self._delivery.waiting
 
-    async def night(self, vpd: str, day: int) -> int:
+    async def rerun_cut_off(self, vpd: str, day: int) -> int:
         """Rerun a day's (yyyymmdd) cut-off, writing only what it missed.
 
         Raises DecisionError if the cut-off is still in the future.
@@ -59,20 +59,20 @@ class CompletionFiles:
         With ``once_on``, do nothing if that day's (yyyymmdd) cut-off is done, which it is once its last file is
         written. Completions wait if the profile has no completion file, as with Generic Outbound.
         """
-        if KIND not in self._profiles[vpd].kinds:
+        if COMPLETION_FILE_KIND not in self._profiles[vpd].kinds:
             return 0
-        gatherer = Gatherer(self._trusts[vpd], self._profiles[vpd])
+        builder = CompletionFileBuilder(self._trusts[vpd], self._profiles[vpd])
         written = 0
-        async with trust_lock(self._work.engine, LOCK, vpd) as free:
-            while free:
-                async with self._work.unit() as unit:
-                    if once_on and await store.counter(unit.connection, vpd, "cut_off") >= once_on:
+        async with trust_lock(self._work.engine, WRITE_LOCK, vpd) as acquired:
+            while acquired:
+                async with self._work.unit() as uow:
+                    if once_on and await store.get_counter(uow.connection, vpd, "cut_off") >= once_on:
                         return written
-                    await self.numbers.catch_up(unit.connection, vpd)
-                    await self._heed_policy(unit, vpd)
-                    file = await gatherer.file(unit, self._clock.now(), once_on)
+                    await self.numbers.catch_up(uow.connection, vpd)
+                    await self._apply_policy_change(uow, vpd)
+                    file = await builder.build_next(uow, self._clock.now(), once_on)
                     if once_on and not file.left_over:
-                        await store.set_counter(unit.connection, vpd, "cut_off", once_on)
+                        await store.set_counter(uow.connection, vpd, "cut_off", once_on)
                 written += file.written
                 if not file.left_over:
                     break
@@ -83,17 +83,17 @@ class CompletionFiles:
 
         Returns the number of steps taken.
         """
-        await self.numbers.look_once()
+        await self.numbers.check_at_startup()
         return await self._delivery.run(vpd)
 
-    async def kept(self, vpd: str, day: int) -> bool:
+    async def is_cut_off_done(self, vpd: str, day: int) -> bool:
         """Whether the last file of a day's (yyyymmdd) cut-off has been written."""
         async with self._work.reading() as connection:
-            return await store.counter(connection, vpd, "cut_off") >= day
+            return await store.get_counter(connection, vpd, "cut_off") >= day
 
-    async def _heed_policy(self, unit: Unit, vpd: str) -> None:
+    async def _apply_policy_change(self, uow: UnitOfWork, vpd: str) -> None:
         """Requeue policy-dependent completions if the trust's policy has changed."""
-        said = zlib.crc32(self._trusts[vpd].completions.model_dump_json().encode())
-        if await store.counter(unit.connection, vpd, "completion_policy") != said:
-            await store.look_again(unit.connection, vpd, _BY_POLICY)
-            await store.set_counter(unit.connection, vpd, "completion_policy", said)
+        fingerprint = zlib.crc32(self._trusts[vpd].completions.model_dump_json().encode())
+        if await store.get_counter(uow.connection, vpd, "completion_policy") != fingerprint:
+            await store.requeue_by_state(uow.connection, vpd, _POLICY_DEPENDENT_STATES)
+            await store.set_counter(uow.connection, vpd, "completion_policy", fingerprint)

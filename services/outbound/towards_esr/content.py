@@ -11,14 +11,14 @@ from shared.saved.transliteration import transliterate
 LOAD, WITHDRAW = "TCA", "TCD"
 """Record types: a completion and a withdrawal."""
 
-REASONS: Mapping[str, str] = {"new": "NEW", "correction": "CORRECTION", "resend": "RESEND"}
+CHANGE_REASONS: Mapping[str, str] = {"new": "NEW", "correction": "CORRECTION", "resend": "RESEND"}
 """The ``change_reason`` of a ``TCA`` record for each kind of change."""
 
 FREE_TEXT_COLUMNS = ("certification_method", "source_course")
 """Columns that carry the LMS's own words. ESR matches nothing by them, so a near spelling does no harm."""
 
 
-class Content(msgspec.Struct, frozen=True, omit_defaults=True):
+class CompletionContent(msgspec.Struct, frozen=True, omit_defaults=True):
     """An achievement's fields, named as in CertificationCompleted. Dates are ISO strings."""
 
     competence_id: str = ""
@@ -40,9 +40,9 @@ class Content(msgspec.Struct, frozen=True, omit_defaults=True):
         return (*self.achievement, self.competence_name, self.method, self.course)
 
 
-def content_of(said: Mapping[str, Any]) -> Content:
+def parse_content(stored: Mapping[str, Any]) -> CompletionContent:
     """Return the achievement's fields from a stored CertificationCompleted."""
-    return msgspec.convert(said, Content)
+    return msgspec.convert(stored, CompletionContent)
 
 
 def person_columns(person: Person) -> dict[str, str]:
@@ -57,7 +57,7 @@ def person_columns(person: Person) -> dict[str, str]:
 
 
 def completion_record(
-    vpd: str, reference: str, person: Person, said: Content, change: str = "new", replaces: str = ""
+    vpd: str, reference: str, person: Person, content: CompletionContent, change: str = "new", replaces: str = ""
 ) -> dict[str, str]:
     """Return the columns of a ``TCA`` record (completion, LMS to ESR), without blanks."""
     columns = {
@@ -65,15 +65,15 @@ def completion_record(
         "vpd_code": vpd,
         "person_id": person.person_id,
         **person_columns(person),
-        "competence_id": said.competence_id,
-        "competence_name": said.competence_name,
-        "date_from": said.achieved_on,
-        "date_to": said.expires_on,
-        "certification_method": said.method,
-        "source_course": said.course,
-        "change_reason": REASONS[change],
+        "competence_id": content.competence_id,
+        "competence_name": content.competence_name,
+        "date_from": content.achieved_on,
+        "date_to": content.expires_on,
+        "certification_method": content.method,
+        "source_course": content.course,
+        "change_reason": CHANGE_REASONS[change],
         "replaces_reference": replaces,
-        "last_update": said.completed_at[:19] or f"{said.achieved_on}T00:00:00",
+        "last_update": content.completed_at[:19] or f"{content.achieved_on}T00:00:00",
     }
     return {name: value for name, value in columns.items() if value}
 
@@ -88,6 +88,6 @@ def fit_free_text(columns: Mapping[str, str], encoding: str, delimiter: str) -> 
     return {name: value for name, value in {**columns, **fitted}.items() if value}
 
 
-def reference(vpd: str, number: int) -> str:
+def make_reference(vpd: str, number: int) -> str:
     """Return a reference, which is permanently unique in the trust and is echoed by ESR."""
     return f"L{vpd}-{number:010d}"

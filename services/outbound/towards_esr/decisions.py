@@ -1,16 +1,16 @@
 """Carries out an operator's decision on completions."""
 
-from services.outbound.towards_esr.desk import CompletionDesk
+from services.outbound.towards_esr.desk import CompletionCommands
 from shared.contracts.outbound import CompletionDecision
 from shared.json_types import Json
 
-__all__ = ["CompletionDecision", "decide_on"]
+__all__ = ["CompletionDecision", "apply_decision"]
 
 
-async def decide_on(desk: CompletionDesk, vpd: str, request: CompletionDecision) -> Json:
+async def apply_decision(commands: CompletionCommands, vpd: str, request: CompletionDecision) -> Json:
     """Carry out a decision. Raises DecisionError."""
     if request.decision == "resend":
-        return await desk.resend(vpd, request.why, reference=request.reference, file=request.file, code=request.code)
-    return await desk.decide(
+        return await commands.resend(vpd, request.why, reference=request.reference, file=request.file, code=request.code)
+    return await commands.decide(
         vpd, request.decision, request.why, reference=request.reference, person_id=request.person_id, key=request.key
     )

@@ -14,31 +14,31 @@ import structlog
 
 from services.outbound.locks import trust_lock
 from services.outbound.towards_esr import outfiles
-from services.outbound.towards_esr.gather import KIND
-from services.outbound.towards_esr.outfiles import OutFile, Sent
+from services.outbound.towards_esr.gather import COMPLETION_FILE_KIND
+from services.outbound.towards_esr.outfiles import OutFile, SentRecord
 from shared import events
 from shared.config import TrustConfig
-from shared.db.unit import Unit, Work
+from shared.db.unit import UnitOfWork, UnitOfWorkFactory
 from shared.errors import StorageUnavailableError, TransportConflictError
 from shared.events import Cause
-from shared.files import put_file
-from shared.transport.departed import OUTBOX, Departed, note_departure
+from shared.files import write_atomically
+from shared.transport.departed import OUTBOX, SentFileMarker, record_sent_file
 
-ANNOUNCED: Final = 2_000
+PUBLISH_BATCH_SIZE: Final = 2_000
 """Records published in one transaction."""
 
 log = structlog.get_logger(__name__)
 
 
-class Delivery:
+class CompletionFileDelivery:
     """Delivers the completion files of every trust, each trust's in order."""
 
-    def __init__(self, work: Work, trusts: Sequence[TrustConfig], files: Path) -> None:
+    def __init__(self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], files: Path) -> None:
         self._work = work
         self._trusts = {trust.vpd: trust for trust in trusts}
         self._files = files
         self._waiting: dict[str, str] = {}
-        self._forgot: dict[str, int] = {}
+        self._purged_on: dict[str, int] = {}
 
     @property
     def waiting(self) -> Mapping[str, str]:
@@ -49,27 +49,27 @@ class Delivery:
         """Deliver the pending files of one trust or all. Return the number of steps taken."""
         done = 0
         async with self._work.reading() as connection:
-            unfinished = await outfiles.unfinished(connection)
+            unfinished = await outfiles.trusts_with_pending_files(connection)
         for trust in self._trusts.values() if not only else [self._trusts[only]]:
             if trust.vpd in unfinished:
-                done += await self._trust(trust)
-            await self._forget(trust)
+                done += await self._deliver_trust(trust)
+            await self._purge_expired(trust)
         return done
 
-    async def _to_do(self, trust: TrustConfig) -> Sequence[OutFile]:
+    async def _pending_files(self, trust: TrustConfig) -> Sequence[OutFile]:
         async with self._work.reading() as connection:
-            return await outfiles.to_do(connection, trust.vpd)
+            return await outfiles.list_pending(connection, trust.vpd)
 
-    async def _trust(self, trust: TrustConfig) -> int:
+    async def _deliver_trust(self, trust: TrustConfig) -> int:
         done = 0
-        async with trust_lock(self._work.engine, "completion-delivery", trust.vpd) as free:
-            if not free:
+        async with trust_lock(self._work.engine, "completion-delivery", trust.vpd) as acquired:
+            if not acquired:
                 return 0
             self._waiting.pop(trust.vpd, None)
             try:
                 # Query again under the lock: another replica may have delivered them, and ESR collected them.
-                for file in await self._to_do(trust):
-                    steps, delivered = await self._file(trust, file)
+                for file in await self._pending_files(trust):
+                    steps, delivered = await self._deliver_file(trust, file)
                     done += steps
                     if not delivered:
                         break
@@ -78,54 +78,54 @@ class Delivery:
                 log.warning("completion file kept back", vpd=trust.vpd, code=error.code, reason=error.sentence)
         return done
 
-    async def _file(self, trust: TrustConfig, file: OutFile) -> tuple[int, bool]:
+    async def _deliver_file(self, trust: TrustConfig, file: OutFile) -> tuple[int, bool]:
         """Return how many steps were taken, and whether the file is delivered."""
-        moment, steps = file.delivered_at, 0
-        if moment is None:
-            moment, steps = await self._bring(trust, file)
-            if moment is None:
+        delivered_at, steps = file.delivered_at, 0
+        if delivered_at is None:
+            delivered_at, steps = await self._transfer(trust, file)
+            if delivered_at is None:
                 return steps, False
             async with self._work.engine.begin() as connection:
-                await outfiles.mark_delivered(connection, file, moment)
+                await outfiles.mark_delivered(connection, file, delivered_at)
             log.info("completion file delivered", vpd=file.vpd, file=file.name)
-        while await self._announce(file, moment):
+        while await self._publish_batch(file, delivered_at):
             steps += 1
         return steps + 1, True
 
-    async def _bring(self, trust: TrustConfig, file: OutFile) -> tuple[datetime | None, int]:
+    async def _transfer(self, trust: TrustConfig, file: OutFile) -> tuple[datetime | None, int]:
         """Return when the file reached ESR (None if it has not yet), and the number of files written."""
         remote = trust.esr.remote and bool(trust.esr.deliver_to)
         async with self._work.reading() as connection:
-            if remote and (moment := await outfiles.arrived(connection, file, f"esr:{trust.esr.deliver_to}")):
-                return moment, 0
-            content = await outfiles.content(connection, file)
+            if remote and (delivered_at := await outfiles.remote_delivery_time(connection, file, f"esr:{trust.esr.deliver_to}")):
+                return delivered_at, 0
+            content = await outfiles.load_content(connection, file)
         put = await asyncio.to_thread(self._put, file, content)
         return None if remote else self._work.clock.now(), int(put)
 
     def _put(self, file: OutFile, content: bytes) -> bool:
         trust = self._files / file.vpd
         put = put_once(trust / OUTBOX / file.name, content)
-        note_departure(trust, KIND, Departed(file.name, file.number, file.current_run))
+        record_sent_file(trust, COMPLETION_FILE_KIND, SentFileMarker(file.name, file.number, file.current_run))
         return put
 
-    async def _announce(self, file: OutFile, moment: datetime) -> bool:
+    async def _publish_batch(self, file: OutFile, delivered_at: datetime) -> bool:
         """Publish the next records of a delivered file. Return whether there may be more."""
-        async with self._work.unit() as unit:
-            sent = await outfiles.take_unannounced(unit.connection, file, moment, ANNOUNCED)
-            for one in sent:
-                tell_sent(unit, file.vpd, file.name, one, moment)
-            if len(sent) < ANNOUNCED:
-                await outfiles.mark_announced(unit.connection, file)
-        return len(sent) == ANNOUNCED
+        async with self._work.unit() as uow:
+            sent = await outfiles.mark_next_sent(uow.connection, file, delivered_at, PUBLISH_BATCH_SIZE)
+            for record in sent:
+                publish_sent(uow, file.vpd, file.name, record, delivered_at)
+            if len(sent) < PUBLISH_BATCH_SIZE:
+                await outfiles.mark_published(uow.connection, file)
+        return len(sent) == PUBLISH_BATCH_SIZE
 
-    async def _forget(self, trust: TrustConfig) -> None:
+    async def _purge_expired(self, trust: TrustConfig) -> None:
         """Once a day, delete the content of files whose retention has ended."""
         now = self._work.clock.now()
-        if self._forgot.get(trust.vpd) == now.toordinal():
+        if self._purged_on.get(trust.vpd) == now.toordinal():
             return
         async with self._work.engine.begin() as connection:
-            await outfiles.forget(connection, trust.vpd, now - timedelta(days=trust.archive_days))
-        self._forgot[trust.vpd] = now.toordinal()
+            await outfiles.purge_content(connection, trust.vpd, now - timedelta(days=trust.archive_days))
+        self._purged_on[trust.vpd] = now.toordinal()
 
 
 def put_once(path: Path, content: bytes) -> bool:
@@ -140,13 +140,13 @@ def put_once(path: Path, content: bytes) -> bool:
             raise TransportConflictError(
                 f"'to-esr' holds another file under the name {path.name}; compare the two, and remove the wrong one"
             )
-        put_file(path, content)
+        write_atomically(path, content)
     except OSError as error:
         raise StorageUnavailableError(f"{path.name} cannot be put into 'to-esr' ({error.strerror})") from error
     return True
 
 
-def tell_sent(unit: Unit, vpd: str, file: str, sent: Sent, moment: datetime) -> None:
+def publish_sent(uow: UnitOfWork, vpd: str, file: str, sent: SentRecord, delivered_at: datetime) -> None:
     """Publish that a record was sent in a file."""
     event = events.CompletionSent(
         vpd=vpd,
@@ -162,6 +162,6 @@ def tell_sent(unit: Unit, vpd: str, file: str, sent: Sent, moment: datetime) -> 
         resend=sent.change == "resend",
         change=sent.change,
         replaces=sent.replaces,
-        sent_at=moment.astimezone(UTC).isoformat(),
+        sent_at=delivered_at.astimezone(UTC).isoformat(),
     )
-    unit.emit(event, sent.reference, file)
+    uow.emit(event, sent.reference, file)

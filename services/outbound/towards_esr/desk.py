@@ -6,23 +6,23 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts import matches
-from services.outbound.accounts.matches import Decision
+from services.outbound.accounts.matches import AuditedDecision
 from services.outbound.schema import COMPLETION_CASES
-from shared.answers.words import about
-from shared.choices import MOST_ROWS
-from shared.db.unit import Work
+from shared.answers.words import describe_code
+from shared.choices import MAX_ROWS
+from shared.db.unit import UnitOfWorkFactory
 from shared.errors import DecisionError
 
-Verdict = Literal["withdraw", "restore", "settle", "reopen"]
+CompletionVerdict = Literal["withdraw", "restore", "settle", "reopen"]
 """Withdraw a completion from ESR or restore it; abandon its case (``settle``) or reopen it."""
 
-LISTED: Final = MOST_ROWS
+MAX_LISTED: Final = MAX_ROWS
 
 
-class CompletionDesk:
+class CompletionCommands:
     """Carries out and audits an operator's decisions. They take effect with the next completion file."""
 
-    def __init__(self, work: Work, who: str) -> None:
+    def __init__(self, work: UnitOfWorkFactory, who: str) -> None:
         self._work = work
         self._who = who
 
@@ -34,57 +34,57 @@ class CompletionDesk:
         Only a completion's newest item is considered. Raises DecisionError if there is nothing to resend, or unless
         exactly one selector is given.
         """
-        named = {name: one for name, one in (("reference", reference), ("file", file), ("code", code)) if one}
-        if len(named) != 1:
+        selectors = {name: value for name, value in (("reference", reference), ("file", file), ("code", code)) if value}
+        if len(selectors) != 1:
             raise DecisionError("name one of reference, file and code")
-        (kind, subject), *_ = named.items()
-        async with self._work.unit() as unit:
-            said = {"vpd": vpd, "reference": reference, "file": file, "code": code}
-            asked = (await unit.connection.execute(_RESEND, said)).rowcount
-            if not asked:
+        (kind, subject), *_ = selectors.items()
+        async with self._work.unit() as uow:
+            params = {"vpd": vpd, "reference": reference, "file": file, "code": code}
+            count = (await uow.connection.execute(_RESEND, params)).rowcount
+            if not count:
                 raise DecisionError("nothing is to be sent again: ESR loaded it, or nothing was sent under that")
-            await self._note(unit.connection, vpd, subject, "resend", why, {kind: subject, "completions": asked})
-        return {"decision": "resend", "completions": asked}
+            await self._audit(uow.connection, vpd, subject, "resend", why, {kind: subject, "completions": count})
+        return {"decision": "resend", "completions": count}
 
     async def decide(
-        self, vpd: str, verdict: Verdict, why: str, *, reference: str = "", person_id: str = "", key: str = ""
+        self, vpd: str, verdict: CompletionVerdict, why: str, *, reference: str = "", person_id: str = "", key: str = ""
     ) -> dict[str, Any]:
         """Decide on one completion, identified by any of its references or by person and key.
 
         Raises DecisionError if it is unknown or its state does not allow the decision.
         """
-        async with self._work.unit() as unit:
+        async with self._work.unit() as uow:
             if reference:
-                row = (await unit.connection.execute(_NAMED, {"vpd": vpd, "reference": reference})).first()
+                row = (await uow.connection.execute(_BY_REFERENCE, {"vpd": vpd, "reference": reference})).first()
                 person_id, key = (row.person_id, row.key) if row else ("", "")
-            which = {"vpd": vpd, "person_id": person_id, "key": key}
-            done = (await unit.connection.execute(_DECIDE[verdict], which)).first()
-            if done is None:
-                raise DecisionError(_NOT_SO[verdict])
+            key_params = {"vpd": vpd, "person_id": person_id, "key": key}
+            updated = (await uow.connection.execute(_DECIDE[verdict], key_params)).first()
+            if updated is None:
+                raise DecisionError(_NOT_APPLICABLE_MESSAGES[verdict])
             details = {"person_id": person_id, "key": key, "reference": reference}
-            await self._note(unit.connection, vpd, reference or person_id, verdict, why, details)
-        return {"decision": verdict, "person_id": person_id, "key": key, "state": done.state}
+            await self._audit(uow.connection, vpd, reference or person_id, verdict, why, details)
+        return {"decision": verdict, "person_id": person_id, "key": key, "state": updated.state}
 
-    async def wrote(self, vpd: str, why: str, day: int, completions: int) -> None:
+    async def record_file_request(self, vpd: str, why: str, day: int, completions: int) -> None:
         """Audit a request to write a file, for the cut-off of ``day`` (yyyymmdd), or 0 for now."""
-        async with self._work.unit() as unit:
+        async with self._work.unit() as uow:
             details = {"day": day, "completions": completions}
-            await self._note(unit.connection, vpd, "completion-files", "write", why, details)
+            await self._audit(uow.connection, vpd, "completion-files", "write", why, details)
 
-    async def _note(
+    async def _audit(
         self, connection: AsyncConnection, vpd: str, subject: str, verdict: str, why: str, details: dict[str, Any]
     ) -> None:
-        decision = Decision(subject, verdict, self._who, why, details)
-        await matches.decided(connection, vpd, decision, self._work.clock.now())
+        decision = AuditedDecision(subject, verdict, self._who, why, details)
+        await matches.record_decision(connection, vpd, decision, self._work.clock.now())
 
 
-async def open_cases(
-    connection: AsyncConnection, vpd: str, *, person_id: str = "", key: str = "", limit: int = LISTED
+async def list_open_cases(
+    connection: AsyncConnection, vpd: str, *, person_id: str = "", key: str = "", limit: int = MAX_LISTED
 ) -> list[dict[str, Any]]:
     """Return the completions that need attention, ordered by person and key, after the one given."""
-    said = {"vpd": vpd, "person_id": person_id, "key": key, "limit": min(limit, LISTED)}
-    cases = (await connection.execute(_OPEN, said)).mappings()
-    return [{**case, **{key: about(case["code"])[key] for key in ("meaning", "advice")}} for case in cases]
+    params = {"vpd": vpd, "person_id": person_id, "key": key, "limit": min(limit, MAX_LISTED)}
+    cases = (await connection.execute(_OPEN_CASES, params)).mappings()
+    return [{**case, **{key: describe_code(case["code"])[key] for key in ("meaning", "advice")}} for case in cases]
 
 
 _RESEND: Final = text("""
@@ -100,7 +100,7 @@ WHERE (c.vpd, c.person_id, c.key) = (chosen.vpd, chosen.person_id, chosen.key)
         OR (:code <> '' AND newest.state = 'rejected' AND newest.code = :code))
 """)
 
-_NAMED: Final = text("SELECT person_id, key FROM outbound.items WHERE vpd = :vpd AND reference = :reference LIMIT 1")
+_BY_REFERENCE: Final = text("SELECT person_id, key FROM outbound.items WHERE vpd = :vpd AND reference = :reference LIMIT 1")
 
 _DECIDE: Final = {
     "withdraw": text("""
@@ -125,14 +125,14 @@ WHERE (c.vpd, c.person_id, c.key) = (:vpd, :person_id, :key) AND c.given_up IS N
 """),
 }
 
-_NOT_SO: Final[dict[Verdict, str]] = {
+_NOT_APPLICABLE_MESSAGES: Final[dict[CompletionVerdict, str]] = {
     "withdraw": "no such completion is known, or it was withdrawn by an operator before",
     "restore": "no operator withdrew such a completion",
     "settle": "no such completion is known, or there is nothing about it to give up",
     "reopen": "no operator gave up such a completion",
 }
 
-_OPEN: Final = text(f"""
+_OPEN_CASES: Final = text(f"""
 SELECT c.person_id, c.key, c.state, c.code, i.reference, i.change, i.sent_file, i.position,
     CASE WHEN c.state = 'unsendable' THEN c.fault_column ELSE '' END AS "column"
 FROM outbound.completions c LEFT JOIN LATERAL (SELECT n.reference, n.change, n.sent_file, n.position

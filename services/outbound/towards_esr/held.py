@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from datetime import date
 from typing import Final, Literal
 
-from services.outbound.towards_esr.content import Content
+from services.outbound.towards_esr.content import CompletionContent
 from shared.events import Change
 
 ItemState = Literal["written", "sent", "confirmed", "rejected"]
@@ -19,12 +19,12 @@ NOT_LOADED: Final = "B213"
 
 
 @dataclass(frozen=True, slots=True)
-class Item:
+class CompletionItem:
     """One record in a completion file. A completion's items are listed in the order they were sent."""
 
     reference: str
     change: Change
-    content: Content
+    content: CompletionContent
     state: ItemState
     replaces: str = ""
     code: str = ""
@@ -37,102 +37,102 @@ class Item:
     """The columns that identified the person, or empty if they were not stored."""
 
     @property
-    def open(self) -> bool:
+    def is_open(self) -> bool:
         """Whether ESR has not confirmed or refused it yet."""
         return self.state in ("written", "sent")
 
     @property
-    def loads(self) -> bool:
+    def is_load(self) -> bool:
         """Whether it asks ESR to load something."""
         return self.change != "withdrawal"
 
 
-def loaded(items: Sequence[Item]) -> dict[str, Content]:
+def loaded_references(items: Sequence[CompletionItem]) -> dict[str, CompletionContent]:
     """Return what ESR holds of the completion under our references, oldest first.
 
     Only a correction removes the record it replaces. ESR treats a resend as new if it never saw the original, so the
     replaced record may remain until it is withdrawn. B208: the same is already held, in the record named. B209: a newer
     one is held and nothing was loaded. B213: ESR has nothing under the reference to replace or withdraw.
     """
-    found: dict[str, Content] = {}
+    by_reference: dict[str, CompletionContent] = {}
     records: dict[str, str] = {}
-    gone: set[str] = set()
+    removed: set[str] = set()
     for item in items:
-        gone |= _gone(item)
-        if item.state != "confirmed" or not item.loads or item.code == NEWER_HELD:
+        removed |= _removed_references(item)
+        if item.state != "confirmed" or not item.is_load or item.code == NEWER_HELD:
             continue
         owner = records.get(item.esr_record_id, item.reference) if item.code == SAME_HELD else item.reference
-        found[owner] = item.content
+        by_reference[owner] = item.content
         if item.esr_record_id:
             records.setdefault(item.esr_record_id, owner)
-    return {reference: content for reference, content in found.items() if reference not in gone}
+    return {reference: content for reference, content in by_reference.items() if reference not in removed}
 
 
-def doubtful(items: Sequence[Item]) -> dict[str, Item]:
+def possibly_loaded(items: Sequence[CompletionItem]) -> dict[str, CompletionItem]:
     """Return the newest item of each reference that ESR may hold without having confirmed it, oldest first.
 
     A resend refused for its file or format says nothing about an unconfirmed earlier send. A refusal by a business rule
     proves it was not held, because ESR checks for a known reference before the rules.
     """
-    found: dict[str, Item] = {}
-    gone = {reference for item in items for reference in _gone(item)}
+    by_reference: dict[str, CompletionItem] = {}
+    removed = {reference for item in items for reference in _removed_references(item)}
     for item in items:
-        if not item.loads:
+        if not item.is_load:
             continue
-        if item.open or (item.reference in found and item.code[:1] != "B" and item.state == "rejected"):
-            found[item.reference] = item
+        if item.is_open or (item.reference in by_reference and item.code[:1] != "B" and item.state == "rejected"):
+            by_reference[item.reference] = item
         else:
-            found.pop(item.reference, None)
-    return {one: item for one, item in found.items() if one not in gone}
+            by_reference.pop(item.reference, None)
+    return {key: item for key, item in by_reference.items() if key not in removed}
 
 
-def perhaps_gone(items: Sequence[Item]) -> set[str]:
+def possibly_removed(items: Sequence[CompletionItem]) -> set[str]:
     """Return references that ESR may no longer hold, because a correction or withdrawal is unconfirmed.
 
     The response to any resend of it makes no difference.
     """
-    silent = [item for item in items if item.open]
-    replaced = {item.replaces for item in silent if item.change == "correction"}
-    return replaced | {item.reference for item in silent if not item.loads}
+    unconfirmed = [item for item in items if item.is_open]
+    replaced = {item.replaces for item in unconfirmed if item.change == "correction"}
+    return replaced | {item.reference for item in unconfirmed if not item.is_load}
 
 
-def is_its_own(reference: str, items: Sequence[Item]) -> bool:
+def has_own_record(reference: str, items: Sequence[CompletionItem]) -> bool:
     """Whether ESR confirmed creating a record for the reference. B208 may name another reference's record."""
     return any(
-        item.reference == reference and item.loads and item.state == "confirmed" and item.code != SAME_HELD
+        item.reference == reference and item.is_load and item.state == "confirmed" and item.code != SAME_HELD
         for item in items
     )
 
 
-def stand_apart(one: str, other: str, items: Sequence[Item]) -> bool:
+def are_distinct_records(first: str, second: str, items: Sequence[CompletionItem]) -> bool:
     """Whether ESR named different records for two references."""
-    named = {item.reference: item.esr_record_id for item in items if item.loads and item.state == "confirmed"}
-    return bool(named.get(one) and named.get(other)) and named[one] != named[other]
+    record_ids = {item.reference: item.esr_record_id for item in items if item.is_load and item.state == "confirmed"}
+    return bool(record_ids.get(first) and record_ids.get(second)) and record_ids[first] != record_ids[second]
 
 
-def _gone(item: Item) -> set[str]:
+def _removed_references(item: CompletionItem) -> set[str]:
     """Return the references that an item's confirmation shows ESR does not hold, or no longer holds."""
     unknown = item.state == "rejected" and item.code == NOT_LOADED
-    if not item.loads:
+    if not item.is_load:
         return {item.reference} if unknown or item.state == "confirmed" else set()
     replaced = item.change == "correction" and item.state == "confirmed"
     return {item.replaces} if item.replaces and (unknown or replaced) else set()
 
 
-def unanswered(items: Sequence[Item]) -> int:
+def count_unconfirmed_sends(items: Sequence[CompletionItem]) -> int:
     """Return how often the newest item has been sent without a confirmation, or 0 if it has one.
 
     A successful confirmation of an earlier send of the same item also counts.
     """
-    if not items or not items[-1].open:
+    if not items or not items[-1].is_open:
         return 0
     last = items[-1]
-    same = [one for one in items if (one.reference, one.loads) == (last.reference, last.loads)]
-    if any(one.state == "confirmed" for one in same):
+    same = [item for item in items if (item.reference, item.is_load) == (last.reference, last.is_load)]
+    if any(item.state == "confirmed" for item in same):
         return 0
-    times = 0
-    for one in reversed(same):
-        if not one.open:
+    count = 0
+    for item in reversed(same):
+        if not item.is_open:
             break
-        times += 1
-    return times
+        count += 1
+    return count

@@ -13,15 +13,15 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.desired import upsert
 from shared import events
 
-WANTED: Final = (events.CertificationCompleted, events.CertificationWithdrawn)
+COMPLETION_EVENTS: Final = (events.CertificationCompleted, events.CertificationWithdrawn)
 
 
-async def note_wanted(
-    connection: AsyncConnection, said: Sequence[events.CertificationCompleted | events.CertificationWithdrawn]
+async def upsert_completions(
+    connection: AsyncConnection, received: Sequence[events.CertificationCompleted | events.CertificationWithdrawn]
 ) -> None:
     """Store each completion's latest revision, even if it has already been sent."""
     newest: dict[tuple[str, ...], dict[str, Any]] = {}
-    for event in sorted(said, key=lambda one: one.revision):
+    for event in sorted(received, key=lambda item: item.revision):
         key = (event.vpd, event.person_id, event.key)
         row = newest.setdefault(key, {"content": "{}", "content_revision": 0})
         row["revision"] = event.revision
@@ -29,13 +29,13 @@ async def note_wanted(
         row["withdrawn"] = isinstance(event, events.CertificationWithdrawn)
         if not row["withdrawn"]:
             row |= {"content": msgspec.json.encode(event).decode(), "content_revision": event.revision}
-    await upsert(connection, _WANTED, newest, ("vpd", "person_id", "key"))
+    await upsert(connection, _UPSERT_COMPLETIONS, newest, ("vpd", "person_id", "key"))
 
 
-async def note_answers(connection: AsyncConnection, said: Sequence[events.CompletionAnswer]) -> None:
+async def save_confirmations(connection: AsyncConnection, received: Sequence[events.CompletionAnswer]) -> None:
     """Store ESR's latest confirmation of each item, even if its delivery is not recorded yet."""
     newest: dict[tuple[str, ...], events.CompletionAnswer] = {}
-    for event in sorted(said, key=lambda one: one.revision):
+    for event in sorted(received, key=lambda item: item.revision):
         newest[event.vpd, event.reference, event.sent_file] = event
     rows = {
         key: {
@@ -46,18 +46,18 @@ async def note_answers(connection: AsyncConnection, said: Sequence[events.Comple
         }
         for key, event in newest.items()
     }
-    await _note(connection, _ANSWERS, rows)
+    await _update_items(connection, _ANSWERS, rows)
 
 
-async def note_overdue(connection: AsyncConnection, said: Sequence[events.ConfirmationOverdue]) -> None:
+async def mark_overdue(connection: AsyncConnection, received: Sequence[events.ConfirmationOverdue]) -> None:
     """Mark items as overdue. A confirmation that has arrived meanwhile still takes precedence."""
     rows: dict[tuple[str, ...], Mapping[str, Any]] = {
-        (one.vpd, one.reference, one.sent_file): {"due_at": one.due_at} for one in said
+        (item.vpd, item.reference, item.sent_file): {"due_at": item.due_at} for item in received
     }
-    await _note(connection, _OVERDUE, rows)
+    await _update_items(connection, _OVERDUE, rows)
 
 
-async def _note(
+async def _update_items(
     connection: AsyncConnection, statement: TextClause, rows: Mapping[tuple[str, ...], Mapping[str, Any]]
 ) -> None:
     """Update items, then refresh their completions' states from their newest items."""
@@ -72,15 +72,15 @@ async def _note(
     touched = sorted({tuple(row) for row in await connection.execute(statement, columns)})
     if touched:
         names = ("vpd", "person_id", "key")
-        said = {name: list(column) for name, column in zip(names, zip(*touched, strict=True), strict=True)}
-        await connection.execute(_LOCK, said)  # the next statement then sees other transactions' committed changes
-        await connection.execute(_STANDS, said)
+        keys = {name: list(column) for name, column in zip(names, zip(*touched, strict=True), strict=True)}
+        await connection.execute(_LOCK, keys)  # the next statement then sees other transactions' committed changes
+        await connection.execute(_REFRESH_STATE, keys)
 
 
-async def note_file_answers(connection: AsyncConnection, said: Sequence[events.CompletionFileAnswered]) -> None:
+async def save_file_confirmations(connection: AsyncConnection, received: Sequence[events.CompletionFileAnswered]) -> None:
     """Store file confirmations. The newest wins, but DUPLICATE never replaces another status."""
     newest: dict[tuple[str, ...], Mapping[str, Any]] = {}
-    for event in sorted(said, key=_weight):
+    for event in sorted(received, key=_precedence):
         newest[event.vpd, event.sent_file] = {
             "status": event.status,
             "code": event.code,
@@ -89,17 +89,17 @@ async def note_file_answers(connection: AsyncConnection, said: Sequence[events.C
     await upsert(connection, _FILES, newest, ("vpd", "name"))
 
 
-def _weight(event: events.CompletionFileAnswered) -> tuple[bool, int, str]:
+def _precedence(event: events.CompletionFileAnswered) -> tuple[bool, int, str]:
     return (event.status != "DUPLICATE", event.cause.file_no, event.status)
 
 
-async def look_again(connection: AsyncConnection, said: Sequence[events.PersonEvent]) -> None:
+async def requeue_for_people(connection: AsyncConnection, received: Sequence[events.PersonEvent]) -> None:
     """Requeue completions that may be waiting for a change to their person."""
-    rows: dict[tuple[str, ...], Mapping[str, Any]] = {(one.vpd, one.person.person_id): {} for one in said}
-    await upsert(connection, _PEOPLE, rows, ("vpd", "person_id"))
+    rows: dict[tuple[str, ...], Mapping[str, Any]] = {(item.vpd, item.person.person_id): {} for item in received}
+    await upsert(connection, _REQUEUE_FOR_PEOPLE, rows, ("vpd", "person_id"))
 
 
-_WANTED: Final = text("""
+_UPSERT_COMPLETIONS: Final = text("""
 INSERT INTO outbound.completions AS held (vpd, person_id, key, revision, file_no, content, content_revision, withdrawn,
     state, look_on)
 SELECT vpd, person_id, key, revision, file_no, CAST(content AS jsonb), content_revision, withdrawn,
@@ -159,7 +159,7 @@ SELECT FROM outbound.completions c JOIN unnest(CAST(:vpd AS text[]), CAST(:perso
     AS t(vpd, person_id, key) USING (vpd, person_id, key) ORDER BY c.vpd, c.person_id, c.key FOR UPDATE OF c
 """)
 
-_STANDS: Final = text("""
+_REFRESH_STATE: Final = text("""
 UPDATE outbound.completions c SET look_on = '0001-01-01', code = n.code,
     state = CASE WHEN n.state = 'confirmed' AND n.change = 'withdrawal' THEN 'withdrawn'
         WHEN c.state = 'settled' AND n.state <> 'confirmed' THEN c.state
@@ -178,7 +178,7 @@ WHERE (f.vpd, f.name) = (t.vpd, t.name) AND (f.answer = ''
     OR (f.answer <> 'DUPLICATE', f.answer_no, f.answer) < (t.status <> 'DUPLICATE', t.file_no, t.status))
 """)
 
-_PEOPLE: Final = text("""
+_REQUEUE_FOR_PEOPLE: Final = text("""
 WITH t AS MATERIALIZED (SELECT c.vpd, c.person_id, c.key FROM outbound.completions c
     JOIN unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, person_id) USING (vpd, person_id)
     WHERE c.state IN ('waiting', 'withheld', 'rejected', 'unsendable', 'overdue')

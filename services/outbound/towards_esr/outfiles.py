@@ -12,9 +12,9 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.schema import ITEMS, OUTFILES
-from services.outbound.towards_esr.content import Content
+from services.outbound.towards_esr.content import CompletionContent
 from shared.events import Change
-from shared.transport.departed import Departed
+from shared.transport.departed import SentFileMarker
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,7 +30,7 @@ class OutFile:
 
 
 @dataclass(frozen=True, slots=True)
-class Record:
+class NewRecord:
     """The stored fields of a record that is about to be written."""
 
     person_id: str
@@ -38,13 +38,13 @@ class Record:
     reference: str
     change: Change
     replaces: str
-    content: Content
+    content: CompletionContent
     person: dict[str, str]
     person_revision: int
 
 
 @dataclass(frozen=True, slots=True)
-class Sent:
+class SentRecord:
     """A record in a file that was delivered."""
 
     position: int
@@ -53,17 +53,17 @@ class Sent:
     key: str
     change: Change
     replaces: str
-    content: Content
+    content: CompletionContent
 
 
-async def last(connection: AsyncConnection, vpd: str) -> OutFile | None:
+async def latest_file(connection: AsyncConnection, vpd: str) -> OutFile | None:
     """Return the trust's newest completion file."""
-    query = select(*_HEAD).where(OUTFILES.c.vpd == vpd).order_by(OUTFILES.c.number.desc()).limit(1)
+    query = select(*_FILE_COLUMNS).where(OUTFILES.c.vpd == vpd).order_by(OUTFILES.c.number.desc()).limit(1)
     row = (await connection.execute(query)).first()
     return OutFile(*row) if row else None
 
 
-async def add(connection: AsyncConnection, file: OutFile, content: bytes, *, records: int, day: int) -> None:
+async def add_file(connection: AsyncConnection, file: OutFile, content: bytes, *, records: int, day: int) -> None:
     """Store a new file. ``day`` (yyyymmdd) is its cut-off, or 0 for none."""
     await connection.execute(
         insert(OUTFILES).values(
@@ -79,21 +79,21 @@ async def add(connection: AsyncConnection, file: OutFile, content: bytes, *, rec
     )
 
 
-async def add_forgotten(connection: AsyncConnection, vpd: str, left: Departed, moment: datetime) -> bool:
+async def add_recovered(connection: AsyncConnection, vpd: str, sent_file: SentFileMarker, timestamp: datetime) -> bool:
     """Record, without content, a sent file that the database lacks. Return False if it already exists."""
     row = insert(OUTFILES).values(
         vpd=vpd,
-        number=left.number,
-        name=left.name,
-        current_run=left.current_run,
-        delivered_at=moment,
+        number=sent_file.number,
+        name=sent_file.name,
+        current_run=sent_file.current_run,
+        delivered_at=timestamp,
         announced=True,
     )
     return bool((await connection.execute(row.on_conflict_do_nothing())).rowcount)
 
 
 async def add_records(
-    connection: AsyncConnection, file: OutFile, first: int, records: Sequence[Record], moment: datetime
+    connection: AsyncConnection, file: OutFile, first: int, records: Sequence[NewRecord], timestamp: datetime
 ) -> None:
     """Store records at consecutive positions in the file, starting at ``first``."""
     if not records:
@@ -106,88 +106,88 @@ async def add_records(
                 "sent_file": file.name,
                 "position": position,
                 "file_number": file.number,
-                "reference": one.reference,
-                "person_id": one.person_id,
-                "key": one.key,
-                "change": one.change,
-                "replaces": one.replaces,
-                "content": msgspec.to_builtins(one.content),
-                "person": one.person,
-                "person_revision": one.person_revision,
+                "reference": record.reference,
+                "person_id": record.person_id,
+                "key": record.key,
+                "change": record.change,
+                "replaces": record.replaces,
+                "content": msgspec.to_builtins(record.content),
+                "person": record.person,
+                "person_revision": record.person_revision,
                 "state": "written",
-                "written_at": moment,
+                "written_at": timestamp,
             }
-            for position, one in enumerate(records, start=first)
+            for position, record in enumerate(records, start=first)
         ],
     )
 
 
-async def unfinished(connection: AsyncConnection) -> set[str]:
+async def trusts_with_pending_files(connection: AsyncConnection) -> set[str]:
     """Return the trusts with files that are undelivered or not fully published."""
     return set(await connection.scalars(select(OUTFILES.c.vpd).distinct().where(~OUTFILES.c.announced)))
 
 
-async def to_do(connection: AsyncConnection, vpd: str) -> list[OutFile]:
+async def list_pending(connection: AsyncConnection, vpd: str) -> list[OutFile]:
     """Return the trust's files that are undelivered or not fully published, oldest first."""
-    query = select(*_HEAD).where(OUTFILES.c.vpd == vpd, ~OUTFILES.c.announced).order_by(OUTFILES.c.number)
+    query = select(*_FILE_COLUMNS).where(OUTFILES.c.vpd == vpd, ~OUTFILES.c.announced).order_by(OUTFILES.c.number)
     return [OutFile(*row) for row in await connection.execute(query)]
 
 
-async def content(connection: AsyncConnection, file: OutFile) -> bytes:
+async def load_content(connection: AsyncConnection, file: OutFile) -> bytes:
     """Return the bytes of a file."""
     query = select(OUTFILES.c.content).where(OUTFILES.c.vpd == file.vpd, OUTFILES.c.number == file.number)
     return bytes(await connection.scalar(query) or b"")
 
 
-async def arrived(connection: AsyncConnection, file: OutFile, folder: str) -> datetime | None:
+async def remote_delivery_time(connection: AsyncConnection, file: OutFile, folder: str) -> datetime | None:
     """Return when a file's remote delivery was recorded. ``folder`` is the deliverer's key for the target."""
-    said = {"vpd": file.vpd, "folder": folder, "name": file.name, "sha256": file.sha256}
-    moment: datetime | None = await connection.scalar(_ARRIVED, said)
-    return moment
+    params = {"vpd": file.vpd, "folder": folder, "name": file.name, "sha256": file.sha256}
+    delivered_at: datetime | None = await connection.scalar(_ARRIVED, params)
+    return delivered_at
 
 
-async def mark_delivered(connection: AsyncConnection, file: OutFile, moment: datetime) -> None:
+async def mark_delivered(connection: AsyncConnection, file: OutFile, timestamp: datetime) -> None:
     """Record when a file was delivered, unless that is already recorded."""
-    await connection.execute(_one(file).where(OUTFILES.c.delivered_at.is_(None)).values(delivered_at=moment))
+    await connection.execute(_update_file(file).where(OUTFILES.c.delivered_at.is_(None)).values(delivered_at=timestamp))
 
 
-async def take_unannounced(connection: AsyncConnection, file: OutFile, moment: datetime, rows: int) -> list[Sent]:
+async def mark_next_sent(connection: AsyncConnection, file: OutFile, timestamp: datetime, rows: int) -> list[SentRecord]:
     """Mark the next records of a delivered file as sent at ``timestamp``, and return them in file order."""
-    said: dict[str, Any] = {"vpd": file.vpd, "file": file.name}
-    first = await connection.scalar(_FIRST, said)
+    params: dict[str, Any] = {"vpd": file.vpd, "file": file.name}
+    first = await connection.scalar(_FIRST, params)
     if first is None:
         return []
-    said |= {"moment": moment, "first": first, "end": first + rows}
-    found = [
-        Sent(**{**row, "content": msgspec.convert(row["content"], Content)})
-        for row in (await connection.execute(_TAKE, said)).mappings()
+    params |= {"moment": timestamp, "first": first, "end": first + rows}
+    records = [
+        SentRecord(**{**row, "content": msgspec.convert(row["content"], CompletionContent)})
+        for row in (await connection.execute(_TAKE, params)).mappings()
     ]
-    keys: dict[str, Any] = {"person_id": [one.person_id for one in found], "key": [one.key for one in found]}
+    keys: dict[str, Any] = {"person_id": [record.person_id for record in records], "key": [record.key for record in records]}
     await connection.execute(_SENT, {"vpd": file.vpd, **keys})
-    return sorted(found, key=lambda one: one.position)
+    return sorted(records, key=lambda record: record.position)
 
 
-async def mark_announced(connection: AsyncConnection, file: OutFile) -> None:
+async def mark_published(connection: AsyncConnection, file: OutFile) -> None:
     """Record that all of a file's records have been published."""
-    await connection.execute(_one(file).values(announced=True))
+    await connection.execute(_update_file(file).values(announced=True))
 
 
-async def forget(connection: AsyncConnection, vpd: str, before: datetime) -> int:
+async def purge_content(connection: AsyncConnection, vpd: str, before: datetime) -> int:
     """Delete the content of files delivered before a time, keeping names and checksums. Return how many."""
-    done = await connection.execute(
+    result = await connection.execute(
         update(OUTFILES)
         .where(OUTFILES.c.vpd == vpd, OUTFILES.c.announced, OUTFILES.c.delivered_at < before)
         .where(OUTFILES.c.content.is_not(None))
         .values(content=None)
     )
-    return done.rowcount
+    return result.rowcount
 
 
-def _one(file: OutFile) -> Any:  # noqa: ANN401 - an update
+def _update_file(file: OutFile) -> Any:  # noqa: ANN401 - an update
     return update(OUTFILES).where(OUTFILES.c.vpd == file.vpd, OUTFILES.c.number == file.number)
 
 
-_HEAD: Final = (
+_FILE_COLUMNS: Final = (
     OUTFILES.c.vpd,
     OUTFILES.c.number,
     OUTFILES.c.name,

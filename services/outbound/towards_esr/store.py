@@ -11,72 +11,72 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.schema import COUNTERS
-from services.outbound.towards_esr.content import Content, content_of, person_columns
-from services.outbound.towards_esr.held import Item
-from services.outbound.towards_esr.terms import Next, Wanted, Whose
+from services.outbound.towards_esr.content import CompletionContent, parse_content, person_columns
+from services.outbound.towards_esr.held import CompletionItem
+from services.outbound.towards_esr.terms import NextStep, DesiredCompletion, PersonSummary
 from shared.clock import LONDON
 from shared.events import Person
 
-NOW: Final = date.min
+IMMEDIATELY: Final = date.min
 """The ``look_on`` value that means: decide at the next file, whatever the day."""
 
-Key = tuple[str, str]
+CompletionKey = tuple[str, str]
 """(person ID, key) within the trust."""
 
 
 @dataclass(frozen=True, slots=True)
-class Case:
+class CompletionCase:
     """A completion awaiting a decision, with all the inputs to it."""
 
     person_id: str
     key: str
     revision: int
-    said: dict[str, Any]
-    wanted: Wanted
-    items: tuple[Item, ...]
+    event_data: dict[str, Any]
+    desired: DesiredCompletion
+    items: tuple[CompletionItem, ...]
     person: Person | None
     barred: bool
     state: str
     code: str
 
     @property
-    def whose(self) -> Whose | None:
+    def person_summary(self) -> PersonSummary | None:
         """The person as the rules need them, or None until ESR has sent the person."""
         if self.person is None or not self.person.last_name:
             return None
-        return Whose(self.person.state, self.person.revision, person_columns(self.person))
+        return PersonSummary(self.person.state, self.person.revision, person_columns(self.person))
 
 
-async def due(connection: AsyncConnection, vpd: str, day: date, after: Key, rows: int) -> list[Key]:
+async def lock_pending(connection: AsyncConnection, vpd: str, day: date, after: CompletionKey, rows: int) -> list[CompletionKey]:
     """Lock and return the next completions awaiting a decision, in key order.
 
     A separate statement loads them, so that it sees everything committed before the lock was acquired.
     """
-    said = {"vpd": vpd, "day": day, "person_id": after[0], "key": after[1], "rows": rows}
-    return [(row.person_id, row.key) for row in await connection.execute(_DUE, said)]
+    params = {"vpd": vpd, "day": day, "person_id": after[0], "key": after[1], "rows": rows}
+    return [(row.person_id, row.key) for row in await connection.execute(_LOCK_PENDING, params)]
 
 
-async def cases(connection: AsyncConnection, vpd: str, keys: Sequence[Key]) -> list[Case]:
+async def load_cases(connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey]) -> list[CompletionCase]:
     """Return completions in order of their key."""
-    said = {"vpd": vpd, "person_id": [one for one, _ in keys], "key": [one for _, one in keys]}
-    return [_case(row) for row in (await connection.execute(_CASES, said)).mappings()]
+    params = {"vpd": vpd, "person_id": [part for part, _ in keys], "key": [part for _, part in keys]}
+    return [_row_to_case(row) for row in (await connection.execute(_CASES, params)).mappings()]
 
 
-def _case(row: RowMapping) -> Case:
-    return Case(
+def _row_to_case(row: RowMapping) -> CompletionCase:
+    return CompletionCase(
         person_id=row["person_id"],
         key=row["key"],
         revision=row["revision"],
-        said=row["content"],
-        wanted=Wanted(
-            content_of(row["content"]),
-            stands=not (row["withdrawn"] or row["barred"]),
-            given_up=row["given_up"] == row["revision"],
-            asked=row["asked"],
+        event_data=row["content"],
+        desired=DesiredCompletion(
+            parse_content(row["content"]),
+            is_active=not (row["withdrawn"] or row["barred"]),
+            abandoned=row["given_up"] == row["revision"],
+            resend_requested=row["asked"],
             held_by_esr=row["mirrored"],
-            after_another=row["after_another"],
+            awaits_withdrawal=row["after_another"],
         ),
-        items=tuple(item_of(one) for one in row["items"] or ()),
+        items=tuple(row_to_item(item) for item in row["items"] or ()),
         person=msgspec.convert(row["person"], Person) if row["person"] else None,
         barred=row["barred"],
         state=row["state"],
@@ -84,25 +84,25 @@ def _case(row: RowMapping) -> Case:
     )
 
 
-def item_of(row: Mapping[str, Any]) -> Item:
+def row_to_item(row: Mapping[str, Any]) -> CompletionItem:
     """Convert a row of the ``items`` table, read as JSON."""
-    late = row["overdue_since"]
-    return Item(
+    overdue_since = row["overdue_since"]
+    return CompletionItem(
         reference=row["reference"],
         change=row["change"],
-        content=msgspec.convert(row["content"], Content),
+        content=msgspec.convert(row["content"], CompletionContent),
         state=row["state"],
         replaces=row["replaces"],
         code=row["code"],
         esr_record_id=row["esr_record_id"],
-        overdue_since=datetime.fromisoformat(late).astimezone(LONDON).date() if late else None,
+        overdue_since=datetime.fromisoformat(overdue_since).astimezone(LONDON).date() if overdue_since else None,
         written_on=datetime.fromisoformat(row["written_at"]).astimezone(LONDON).date(),
         person_revision=row["person_revision"],
         person=row["person"],
     )
 
 
-async def save(connection: AsyncConnection, vpd: str, decided: Sequence[tuple[Case, Next]]) -> None:
+async def save_decisions(connection: AsyncConnection, vpd: str, decided: Sequence[tuple[CompletionCase, NextStep]]) -> None:
     """Store completions' new states and next decision dates. The caller must hold their locks."""
     if not decided:
         return
@@ -112,16 +112,16 @@ async def save(connection: AsyncConnection, vpd: str, decided: Sequence[tuple[Ca
             "vpd": vpd,
             "person_id": [case.person_id for case, _ in decided],
             "key": [case.key for case, _ in decided],
-            "state": ["written" if one.change else one.state for _, one in decided],
-            "code": [one.code for _, one in decided],
-            "waits_for": ["answer" if one.change else one.waits_for for _, one in decided],
-            "fault_column": [one.fault_column for _, one in decided],
-            "look_on": [one.look_on for _, one in decided],
+            "state": ["written" if step.change else step.state for _, step in decided],
+            "code": [step.code for _, step in decided],
+            "waits_for": ["answer" if step.change else step.waits_for for _, step in decided],
+            "fault_column": [step.fault_column for _, step in decided],
+            "look_on": [step.look_on for _, step in decided],
         },
     )
 
 
-async def counter(connection: AsyncConnection, vpd: str, name: str) -> int:
+async def get_counter(connection: AsyncConnection, vpd: str, name: str) -> int:
     """Return a counter's value, zero at first; the caller holds the trust's lock."""
     query = select(COUNTERS.c.value).where(COUNTERS.c.vpd == vpd, COUNTERS.c.name == name)
     return int(await connection.scalar(query) or 0)
@@ -133,12 +133,12 @@ async def set_counter(connection: AsyncConnection, vpd: str, name: str, value: i
     await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "name"], set_={"value": value}))
 
 
-async def look_again(connection: AsyncConnection, vpd: str, states: Sequence[str]) -> int:
+async def requeue_by_state(connection: AsyncConnection, vpd: str, states: Sequence[str]) -> int:
     """Requeue the completions in these states for the next file, after a change of policy."""
-    return (await connection.execute(_LOOK_AGAIN, {"vpd": vpd, "state": list(states)})).rowcount
+    return (await connection.execute(_REQUEUE, {"vpd": vpd, "state": list(states)})).rowcount
 
 
-_DUE: Final = text(
+_LOCK_PENDING: Final = text(
     "SELECT c.person_id, c.key FROM outbound.completions c WHERE c.vpd = :vpd AND c.look_on <= :day "
     "AND (c.person_id, c.key) > (:person_id, :key) AND c.file_no <= "
     "COALESCE((SELECT g.upto FROM outbound.gates g WHERE g.vpd = c.vpd AND g.stream = 'lms'), 0) "
@@ -178,6 +178,6 @@ _SAVE: Final = text(
     "WHERE (c.vpd, c.person_id, c.key) = (:vpd, t.person_id, t.key)"
 )
 
-_LOOK_AGAIN: Final = text(
+_REQUEUE: Final = text(
     "UPDATE outbound.completions SET look_on = '0001-01-01' WHERE vpd = :vpd AND state = ANY(CAST(:state AS text[]))"
 )

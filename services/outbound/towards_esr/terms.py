@@ -5,12 +5,12 @@ from dataclasses import dataclass, field
 from datetime import date
 from typing import Final, Literal
 
-from services.outbound.towards_esr.content import Content
+from services.outbound.towards_esr.content import CompletionContent
 from shared.events import Change, PersonState
 
-NOTHING: Final = Content()
+NO_CONTENT: Final = CompletionContent()
 
-State = Literal["waiting", "withheld", "written", "sent", "confirmed", "rejected", "unsendable", "held_by_esr",
+CompletionState = Literal["waiting", "withheld", "written", "sent", "confirmed", "rejected", "unsendable", "held_by_esr",
                 "withdrawn", "overdue", "settled"]  # fmt: skip
 """A completion's state. ``settled`` means that an operator abandoned it."""
 
@@ -18,23 +18,23 @@ WaitsFor = Literal["", "answer", "person", "content", "day", "operator"]
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
+class DesiredCompletion:
     """What ESR should hold, and any operator decisions about it."""
 
-    content: Content
-    stands: bool = True
+    content: CompletionContent
+    is_active: bool = True
     """Whether ESR should hold it: neither the LMS nor an operator has withdrawn it."""
-    given_up: bool = False
-    asked: bool = False
+    abandoned: bool = False
+    resend_requested: bool = False
     """An operator wants the last item sent again."""
     held_by_esr: bool = False
     """ESR reported the same achievement. If nothing was sent yet, that is ESR's own record."""
-    after_another: bool = False
+    awaits_withdrawal: bool = False
     """ESR would refuse this until it withdraws another, at least as new, completion of the same competence."""
 
 
 @dataclass(frozen=True, slots=True)
-class Whose:
+class PersonSummary:
     """The person's latest state. ``columns`` identify them in a record."""
 
     state: PersonState
@@ -43,19 +43,19 @@ class Whose:
 
 
 @dataclass(frozen=True, slots=True)
-class Next:
+class NextStep:
     """The record to send now (``change``) or why none is sent, and the completion's resulting state.
 
     ``reference`` identifies the item to resend or withdraw, and is empty for a new one. ``look_on`` is the date to
     decide again even without a new event.
     """
 
-    state: State
+    state: CompletionState
     change: Change | None = None
     code: str = ""
     waits_for: WaitsFor = ""
     look_on: date | None = None
-    content: Content = NOTHING
+    content: CompletionContent = NO_CONTENT
     reference: str = ""
     replaces: str = ""
     fault_column: str = ""

@@ -6,13 +6,13 @@ from typing import Final, Literal
 
 import msgspec
 
-from services.people.derivation.slices import END_OF_TIME, Organisation, PositionSlice, of_kind
+from services.people.derivation.slices import END_OF_TIME, Organisation, PositionSlice, parse_facts
 from shared.facts import Fact, Version, newest
 
-Kind = Literal["organisation", "position"]
+OrgUnitKind = Literal["organisation", "position"]
 
 
-class Item(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
+class OrgUnitDetails(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """An organisation or a position. ``active`` is false before its first day, after its last, and once deleted."""
 
     name: str = ""
@@ -22,41 +22,41 @@ class Item(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     job_role: str = ""
 
     @property
-    def shown(self) -> tuple[str, str, bool]:
+    def published_fields(self) -> tuple[str, str, bool]:
         """The fields published in hierarchy events. The others are published with the people in the unit."""
         return (self.name, self.parent, self.active)
 
 
-class Place(msgspec.Struct, frozen=True, gc=False):
+class OrgUnit(msgspec.Struct, frozen=True, gc=False):
     """A derived item, with its newest source line and the next day on which it may change without a file."""
 
-    item: Item
+    item: OrgUnitDetails
     version: Version
     due: date | None = None
 
 
-Places = Mapping[tuple[str, str], Place]
+OrgUnits = Mapping[tuple[str, str], OrgUnit]
 """Org units by kind and key."""
 
-NOWHERE: Final[Places] = {}
+NO_ORG_UNITS: Final[OrgUnits] = {}
 
 
-def derive_place(kind: str, facts: Sequence[Fact], day: date) -> Place:
+def derive_org_unit(kind: str, facts: Sequence[Fact], day: date) -> OrgUnit:
     """Derive an organisation or a position from its live facts as of ``day``.
 
     Of overlapping slices, the latest to start wins. A unit that has ended keeps its name.
     """
-    slices = of_kind(facts, "position", PositionSlice) if kind == "position" else []
-    organisations = of_kind(facts, "organisation", Organisation) if kind == "organisation" else []
-    spans = [(one.effective_from, one.effective_to) for one in slices]
-    spans += [(one.effective_from, one.effective_to) for one in organisations]
-    version, due = newest(facts), _due(spans, day)
+    slices = parse_facts(facts, "position", PositionSlice) if kind == "position" else []
+    organisations = parse_facts(facts, "organisation", Organisation) if kind == "organisation" else []
+    spans = [(record.effective_from, record.effective_to) for record in slices]
+    spans += [(record.effective_from, record.effective_to) for record in organisations]
+    version, due = newest(facts), _next_change_day(spans, day)
     if slices:
-        position = max(slices, key=lambda one: _rank(one.effective_from, one.effective_to, day))
-        return Place(_position(position, day), version, due)
+        position = max(slices, key=lambda record: _rank(record.effective_from, record.effective_to, day))
+        return OrgUnit(_position_details(position, day), version, due)
     if organisations:
-        return Place(_organisation(organisations[0], day), version, due)
-    return Place(Item(), version, due)
+        return OrgUnit(_organisation_details(organisations[0], day), version, due)
+    return OrgUnit(OrgUnitDetails(), version, due)
 
 
 def _rank(start: date, end: date, day: date) -> tuple[bool, bool, int]:
@@ -65,21 +65,21 @@ def _rank(start: date, end: date, day: date) -> tuple[bool, bool, int]:
     return (begun and day <= end, begun, start.toordinal() if begun else -start.toordinal())
 
 
-def _position(said: PositionSlice, day: date) -> Item:
-    return Item(
-        name=said.position_name,
-        parent=said.organisation_id,
-        active=said.effective_from <= day <= said.effective_to,
-        staff_group=said.job_staff_group,
-        job_role=said.job_role,
+def _position_details(record: PositionSlice, day: date) -> OrgUnitDetails:
+    return OrgUnitDetails(
+        name=record.position_name,
+        parent=record.organisation_id,
+        active=record.effective_from <= day <= record.effective_to,
+        staff_group=record.job_staff_group,
+        job_role=record.job_role,
     )
 
 
-def _organisation(said: Organisation, day: date) -> Item:
-    active = said.effective_from <= day <= said.effective_to
-    return Item(name=said.organisation_name, parent=said.parent_organisation_id, active=active)
+def _organisation_details(record: Organisation, day: date) -> OrgUnitDetails:
+    active = record.effective_from <= day <= record.effective_to
+    return OrgUnitDetails(name=record.organisation_name, parent=record.parent_organisation_id, active=active)
 
 
-def _due(spans: Sequence[tuple[date, date]], day: date) -> date | None:
+def _next_change_day(spans: Sequence[tuple[date, date]], day: date) -> date | None:
     days = {start for start, _ in spans} | {end + timedelta(days=1) for _, end in spans if end < END_OF_TIME}
-    return min((one for one in days if one > day), default=None)
+    return min((candidate for candidate in days if candidate > day), default=None)

@@ -3,34 +3,34 @@
 from collections.abc import Sequence
 from datetime import date, timedelta
 
-from services.people.derivation.hierarchy import NOWHERE, Places
-from services.people.derivation.jobs import item_of
-from services.people.derivation.result import TRUST, Derived, cause_of
+from services.people.derivation.hierarchy import NO_ORG_UNITS, OrgUnits
+from services.people.derivation.jobs import org_unit_details
+from services.people.derivation.result import TRUST_STREAM, DerivedPerson, latest_cause
 from services.people.derivation.slices import END_OF_TIME, NonStaff
 from shared import events
 from shared.facts import Fact
 
 
-def not_staff(person_id: str, said: NonStaff, facts: Sequence[Fact], day: date, places: Places) -> Derived:
+def derive_non_staff(person_id: str, entry: NonStaff, facts: Sequence[Fact], day: date, places: OrgUnits) -> DerivedPerson:
     """Derive someone who is not in ESR. Like staff, they become a leaver after their last day."""
-    days = {said.start} | ({said.end + timedelta(days=1)} if said.end < END_OF_TIME else set())
-    due = min((one for one in days if one > day), default=None)
-    cause = cause_of(TRUST, facts, NOWHERE)
-    if day < said.start:
-        return Derived(events.Person(person_id=person_id, state="unknown"), cause, due)
+    days = {entry.start} | ({entry.end + timedelta(days=1)} if entry.end < END_OF_TIME else set())
+    due = min((candidate for candidate in days if candidate > day), default=None)
+    cause = latest_cause(TRUST_STREAM, facts, NO_ORG_UNITS)
+    if day < entry.start:
+        return DerivedPerson(events.Person(person_id=person_id, state="unknown"), cause, due)
     person = events.Person(
         person_id=person_id,
-        state="non_staff" if day <= said.end else "leaver",
-        kind=said.kind,
-        first_name=said.first_name,
-        middle_names=said.middle_names,
-        last_name=said.last_name,
-        email=said.email,
-        birth_date=said.date_of_birth.isoformat() if said.date_of_birth else "",
-        hire_date=said.start.isoformat(),
-        termination_date=said.end.isoformat() if said.end < END_OF_TIME else "",
-        position_name=said.position_name,
-        organisation_id=said.organisation_id,
-        organisation_name=item_of(places, "organisation", said.organisation_id).name,
+        state="non_staff" if day <= entry.end else "leaver",
+        kind=entry.kind,
+        first_name=entry.first_name,
+        middle_names=entry.middle_names,
+        last_name=entry.last_name,
+        email=entry.email,
+        birth_date=entry.date_of_birth.isoformat() if entry.date_of_birth else "",
+        hire_date=entry.start.isoformat(),
+        termination_date=entry.end.isoformat() if entry.end < END_OF_TIME else "",
+        position_name=entry.position_name,
+        organisation_id=entry.organisation_id,
+        organisation_name=org_unit_details(places, "organisation", entry.organisation_id).name,
     )
-    return Derived(person, cause, due)
+    return DerivedPerson(person, cause, due)

@@ -5,7 +5,7 @@ from typing import Final
 
 import msgspec
 
-from shared.config.people import PeopleSettings, Selection
+from shared.config.people import PeopleSettings, AssignmentFilter
 
 
 class Post(msgspec.Struct, frozen=True, gc=False):
@@ -24,8 +24,8 @@ class Restriction:
     """A trust's include and exclude lists, prepared for repeated matching."""
 
     def __init__(self, settings: PeopleSettings) -> None:
-        self._include = _Lists(settings.include)
-        self._exclude = _Lists(settings.exclude)
+        self._include = _SelectionMatcher(settings.include)
+        self._exclude = _SelectionMatcher(settings.exclude)
         self._everyone = self._include.empty and self._exclude.empty
 
     def admits(self, posts: Iterable[Post]) -> bool:
@@ -39,41 +39,41 @@ class Restriction:
         if not posts:
             return self._include.empty
         return any(
-            (self._include.empty or self._include.names(post)) and not self._exclude.names(post) for post in posts
+            (self._include.empty or self._include.matches(post)) and not self._exclude.matches(post) for post in posts
         )
 
 
-class _Lists:
+class _SelectionMatcher:
     """A selection's values, normalised for comparison."""
 
-    def __init__(self, said: Selection) -> None:
-        self._payrolls = _spelt(said.payrolls)
-        self._positions = _spelt(said.positions)
-        self._organisations = _spelt(said.organisations)
-        self._staff_groups = _spelt(said.staff_groups)
-        self._categories = _spelt(said.assignment_categories)
-        self._numbers = _spelt(said.assignment_numbers)
-        self.empty = said == Selection()
+    def __init__(self, selection: AssignmentFilter) -> None:
+        self._payrolls = _normalise_all(selection.payrolls)
+        self._positions = _normalise_all(selection.positions)
+        self._organisations = _normalise_all(selection.organisations)
+        self._staff_groups = _normalise_all(selection.staff_groups)
+        self._categories = _normalise_all(selection.assignment_categories)
+        self._numbers = _normalise_all(selection.assignment_numbers)
+        self.empty = selection == AssignmentFilter()
 
-    def names(self, post: Post) -> bool:
+    def matches(self, post: Post) -> bool:
         """Whether the post matches any value in any list."""
         return not self.empty and (
-            _spelling(post.payroll) in self._payrolls
-            or _spelling(post.position_id) in self._positions
-            or _spelling(post.position_name) in self._positions
-            or _spelling(post.organisation_id) in self._organisations
-            or _spelling(post.staff_group) in self._staff_groups
-            or _spelling(post.category) in self._categories
-            or _spelling(post.number) in self._numbers
+            _normalise(post.payroll) in self._payrolls
+            or _normalise(post.position_id) in self._positions
+            or _normalise(post.position_name) in self._positions
+            or _normalise(post.organisation_id) in self._organisations
+            or _normalise(post.staff_group) in self._staff_groups
+            or _normalise(post.category) in self._categories
+            or _normalise(post.number) in self._numbers
         )
 
 
-def _spelling(value: str) -> str:
+def _normalise(value: str) -> str:
     return value.strip().casefold()
 
 
-def _spelt(values: Iterable[str]) -> frozenset[str]:
-    return frozenset(_spelling(value) for value in values)
+def _normalise_all(values: Iterable[str]) -> frozenset[str]:
+    return frozenset(_normalise(value) for value in values)
 
 
 EVERYONE: Final = Restriction(PeopleSettings())

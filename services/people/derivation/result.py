@@ -8,28 +8,28 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from services.people.derivation.hierarchy import Places
+from services.people.derivation.hierarchy import OrgUnits
 from services.people.derivation.restriction import EVERYONE, Restriction
 from shared import events
 from shared.facts import Fact, newest
 
-FEED: Final = "feed"
-TRUST: Final = "trust"
+FEED_STREAM: Final = "feed"
+TRUST_STREAM: Final = "trust"
 """The streams of files for ESR's people, and for those whom a trust adds itself."""
 
 
 @dataclass(frozen=True, slots=True)
-class Rules:
+class DerivationRules:
     """A trust's settings that affect a person's derived state and published fields."""
 
     restriction: Restriction = EVERYONE
-    tell_ni_number: bool = False
+    publish_ni_number: bool = False
 
 
-ANYONE: Final = Rules()
+DEFAULT_RULES: Final = DerivationRules()
 
 
-class Derived(msgspec.Struct, frozen=True, gc=False):
+class DerivedPerson(msgspec.Struct, frozen=True, gc=False):
     """A person on a given day, with the newest source file and the next day on which they may change."""
 
     person: events.Person
@@ -37,14 +37,14 @@ class Derived(msgspec.Struct, frozen=True, gc=False):
     due: date | None = None
 
 
-def cause_of(stream: str, facts: Sequence[Fact], places: Places) -> events.Cause:
+def latest_cause(stream: str, facts: Sequence[Fact], places: OrgUnits) -> events.Cause:
     """Return the newest source file of a person's facts or of their org units."""
-    named = [places[at].version for at in places_of(facts) if at in places] if stream == FEED else []
-    rests_on = max((newest(facts), *named), key=lambda version: version.order)
-    return events.Cause(stream, rests_on.file, rests_on.file_no)
+    unit_versions = [places[key].version for key in referenced_org_units(facts) if key in places] if stream == FEED_STREAM else []
+    latest = max((newest(facts), *unit_versions), key=lambda version: version.order)
+    return events.Cause(stream, latest.file, latest.file_no)
 
 
-def places_of(facts: Iterable[Fact]) -> Iterator[tuple[str, str]]:
+def referenced_org_units(facts: Iterable[Fact]) -> Iterator[tuple[str, str]]:
     """Yield the kind and key of every position and organisation in a person's facts."""
     for fact in facts:
         if fact.entity in ("assignment", "non_staff"):
@@ -53,6 +53,6 @@ def places_of(facts: Iterable[Fact]) -> Iterator[tuple[str, str]]:
                     yield kind, key
 
 
-def with_cause(derived: Derived, cause: events.Cause) -> Derived:
+def with_cause(derived: DerivedPerson, cause: events.Cause) -> DerivedPerson:
     """Return the derivation with ``cause`` if that is newer. A deletion leaves no fact to supply the cause."""
     return derived if cause.file_no <= derived.cause.file_no else replace(derived, cause=cause)

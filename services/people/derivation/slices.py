@@ -74,7 +74,7 @@ class PersonSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         """Whether the person type allows an open application."""
         return self.system_person_type not in NO_APPLICATION_TYPES
 
-    def left(self, day: date) -> bool:
+    def has_left(self, day: date) -> bool:
         """Whether the last day was before ``day``."""
         last = self.last_day(day)
         return last is not None and last < day
@@ -126,21 +126,21 @@ class AssignmentSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         return (
             self.of_employment
             and self.system_assignment_status != "TERM_ASSIGN"
-            and self.plain_status not in CLOSED_STATUSES
+            and self.normalised_status not in CLOSED_STATUSES
         )
 
     @property
     def paused(self) -> bool:
         """Whether the person is away from this assignment."""
-        return self.system_assignment_status == "SUSP_ASSIGN" or self.plain_status in PAUSED_STATUSES
+        return self.system_assignment_status == "SUSP_ASSIGN" or self.normalised_status in PAUSED_STATUSES
 
     @property
-    def plain_status(self) -> str:
+    def normalised_status(self) -> str:
         """The user status in lower case, with a plain hyphen: ESR writes some with a dash."""
         return self.user_assignment_status.lower().replace("\u2013", "-")
 
     @property
-    def flagged(self) -> bool:
+    def is_primary(self) -> bool:
         """Whether ESR flags this as the primary assignment."""
         return self.primary_assignment.upper() in ("Y", "YES")
 
@@ -183,13 +183,13 @@ class NonStaff(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     position_name: str = ""
 
 
-Kind = TypeVar("Kind", bound=msgspec.Struct)
+RecordT = TypeVar("RecordT", bound=msgspec.Struct)
 
 
-def of_kind(facts: Iterable[Fact], entity: str, kind: type[Kind]) -> list[Kind]:
+def parse_facts(facts: Iterable[Fact], entity: str, kind: type[RecordT]) -> list[RecordT]:
     """Parse the facts of one entity, omitting slices that ESR has dropped."""
-    mine = [fact for fact in facts if fact.entity == entity]
-    return [msgspec.convert(fact.data, kind) for fact in mine if len(mine) == 1 or not _is_dropped(fact, mine)]
+    matching = [fact for fact in facts if fact.entity == entity]
+    return [msgspec.convert(fact.data, kind) for fact in matching if len(matching) == 1 or not _is_dropped(fact, matching)]
 
 
 def _is_dropped(slice_: Fact, others: Iterable[Fact]) -> bool:
@@ -198,10 +198,10 @@ def _is_dropped(slice_: Fact, others: Iterable[Fact]) -> bool:
     Slices of one key never overlap in ESR, and no record deletes a single slice, so an overlap means that an end date
     was moved or a termination was reversed.
     """
-    ends = "effective_to" if slice_.entity == "position" else "effective_end"
+    end_column = "effective_to" if slice_.entity == "position" else "effective_end"
     return any(
-        one.key == slice_.key
-        and one.version.file_no > slice_.version.file_no
-        and one.slice < slice_.slice <= (one.data.get(ends) or END_OF_TIME.isoformat())
-        for one in others
+        other.key == slice_.key
+        and other.version.file_no > slice_.version.file_no
+        and other.slice < slice_.slice <= (other.data.get(end_column) or END_OF_TIME.isoformat())
+        for other in others
     )

@@ -7,26 +7,26 @@ import msgspec
 from shared import events
 
 NON_STAFF: Final = events.NON_STAFF_PREFIX
-_Told = type[events.PersonEvent] | None
+_EventType = type[events.PersonEvent] | None
 
 
-def difference(before: events.Person | None, after: events.Person) -> _Told:
+def event_for_change(before: events.Person | None, after: events.Person) -> _EventType:
     """Return the event type for a change, or None if there is nothing to publish."""
     old = before.state if before else "unknown"
     if old == after.state:
-        same = before is None or before == revised(after, before.revision)
-        told = None if same else CHANGED.get(after.state)
+        same = before is None or before == with_revision(after, before.revision)
+        event_type = None if same else UPDATE_EVENTS.get(after.state)
     else:
-        told = TRANSITIONS[old, after.state]
-    if told is events.EmployeeTerminated and after.person_id.startswith(NON_STAFF):
+        event_type = TRANSITIONS[old, after.state]
+    if event_type is events.EmployeeTerminated and after.person_id.startswith(NON_STAFF):
         return events.NonStaffEnded
-    return told
+    return event_type
 
 
-def standing(person: events.Person) -> _Told:
+def event_for_state(person: events.Person) -> _EventType:
     """Return the event type that republishes a person's state, or None if they were never published."""
     if person.state not in ("unknown", "out_of_scope"):
-        return difference(None, person) if person.state != "employee" else events.EmployeeChanged
+        return event_for_change(None, person) if person.state != "employee" else events.EmployeeChanged
     if person.revision <= 1:  # went straight from unknown to out of scope, so no event was ever published
         return None
     if person.person_id.startswith(NON_STAFF):
@@ -34,12 +34,12 @@ def standing(person: events.Person) -> _Told:
     return events.EmployeeTerminated if person.hire_date else events.ApplicantWithdrawn
 
 
-def revised(person: events.Person, revision: int) -> events.Person:
+def with_revision(person: events.Person, revision: int) -> events.Person:
     """Return the person with another revision."""
     return msgspec.structs.replace(person, revision=revision)
 
 
-CHANGED: Final[dict[str, type[events.PersonEvent]]] = {
+UPDATE_EVENTS: Final[dict[str, type[events.PersonEvent]]] = {
     "applicant": events.ApplicantOffered,
     "employee": events.EmployeeChanged,
     "leaver": events.EmployeeTerminated,
@@ -47,7 +47,7 @@ CHANGED: Final[dict[str, type[events.PersonEvent]]] = {
 }
 """The event for a change of details without a change of state."""
 
-TRANSITIONS: Final[dict[tuple[str, str], _Told]] = {
+TRANSITIONS: Final[dict[tuple[str, str], _EventType]] = {
     ("unknown", "out_of_scope"): None,
     ("unknown", "applicant"): events.ApplicantOffered,
     ("unknown", "employee"): events.EmployeeHired,

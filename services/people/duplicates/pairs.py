@@ -10,20 +10,20 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.duplicates.rules import Identity
 from services.people.schema import DUPLICATES
-from services.people.store import PersonKey, columns_of
+from services.people.store import PersonKey, key_columns
 
-State = Literal["open", "gone", "same", "different"]
+PairState = Literal["open", "gone", "same", "different"]
 
 PairKey = tuple[str, str, str]
 """(trust, lower person ID, higher person ID)."""
 
-MOST_ALIKE: Final = 20
+MAX_SHARED_RECORDS: Final = 20
 """A birth date and name, or an NI number, shared by more records than this is a placeholder.
 
 It identifies nobody, and comparing all such pairs would be too expensive.
 """
 
-FACTS_LOOKED_AT: Final = 100
+MAX_FACTS_SCANNED: Final = 100
 """The most date slices scanned to find those records."""
 
 _A_TO_Z: Final = frozenset("abcdefghijklmnopqrstuvwxyz")
@@ -38,51 +38,51 @@ class Pair:
     revision: int
 
 
-def pair_key(vpd: str, one: str, other: str) -> PairKey:
+def pair_key(vpd: str, person_id: str, other_id: str) -> PairKey:
     """Return the key of a pair, given in either order."""
-    low, high = sorted((one, other))
+    low, high = sorted((person_id, other_id))
     return vpd, low, high
 
 
-async def lookalikes(
+async def find_candidates(
     connection: AsyncConnection, identities: Mapping[PersonKey, Identity]
 ) -> set[tuple[PersonKey, PersonKey]]:
     """Return candidate duplicates of these people: a superset, found by index.
 
     Names are compared more loosely than in the final check, using only the letters a to z.
     """
-    said: dict[str, list[str]] = {name: [] for name in ("vpd", "person_id", "ni_number", "birth", "name")}
+    params: dict[str, list[str]] = {name: [] for name in ("vpd", "person_id", "ni_number", "birth", "name")}
     for (vpd, person_id), identity in identities.items():
         for name in sorted(identity.names) or [""]:
-            row = (vpd, person_id, identity.ni_number, identity.birth_date, _coarse(name))
-            for column, value in zip(said.values(), row, strict=True):
+            row = (vpd, person_id, identity.ni_number, identity.birth_date, _ascii_letters(name))
+            for column, value in zip(params.values(), row, strict=True):
                 column.append(value)
-    rows = await connection.execute(_LOOKALIKES, said)
+    rows = await connection.execute(_CANDIDATES, params)
     return {((row.vpd, row.person_id), (row.vpd, row.other)) for row in rows}
 
 
-async def pairs_of(connection: AsyncConnection, people: Iterable[PersonKey]) -> set[PairKey]:
+async def load_pair_keys(connection: AsyncConnection, people: Iterable[PersonKey]) -> set[PairKey]:
     """Return the pairs, in whatever state, that these people are in."""
-    rows = await connection.execute(_PAIRS_OF, columns_of(people))
+    rows = await connection.execute(_PAIRS_OF, key_columns(people))
     return {(row.vpd, row.person_id, row.other_person_id) for row in rows}
 
 
-async def keep(connection: AsyncConnection, found: Mapping[PairKey, tuple[str, ...]]) -> list[Pair]:
+async def save_agreements(connection: AsyncConnection, agreements: Mapping[PairKey, tuple[str, ...]]) -> list[Pair]:
     """Store the columns in which pairs now agree, if any. Return the open pairs that are new or changed.
 
     Operator decisions are preserved. Pairs are written in key order.
     """
-    ordered = sorted(found)
+    ordered = sorted(agreements)
     if not ordered:
         return []
-    said = {
+    params = {
         "vpd": [key[0] for key in ordered],
         "person_id": [key[1] for key in ordered],
         "other": [key[2] for key in ordered],
-        "agree": [",".join(found[key]) for key in ordered],
+        "agree": [",".join(agreements[key]) for key in ordered],
     }
-    await connection.execute(_NEW, said)
-    rows = await connection.execute(_KEEP, said)
+    await connection.execute(_INSERT_NEW, params)
+    rows = await connection.execute(_UPDATE_AGREEMENTS, params)
     return [
         Pair((row.vpd, row.person_id, row.other_person_id), tuple(row.agree), row.revision)
         for row in rows
@@ -90,73 +90,73 @@ async def keep(connection: AsyncConnection, found: Mapping[PairKey, tuple[str, .
     ]
 
 
-async def same_groups(connection: AsyncConnection, people: Iterable[PersonKey]) -> dict[PersonKey, tuple[str, ...]]:
+async def load_duplicate_groups(connection: AsyncConnection, people: Iterable[PersonKey]) -> dict[PersonKey, tuple[str, ...]]:
     """Return, for each person with confirmed duplicates, the person IDs of all their records."""
     groups: dict[PersonKey, set[str]] = {}
-    for row in await connection.execute(_GROUPS, columns_of(people)):
+    for row in await connection.execute(_GROUPS, key_columns(people)):
         groups.setdefault((row.vpd, row.person_id), {row.person_id}).add(row.other)
     return {key: tuple(sorted(members)) for key, members in groups.items()}
 
 
-async def decide(
-    connection: AsyncConnection, key: PairKey, state: State, who: str, why: str, at: datetime
-) -> State | None:
+async def save_decision(
+    connection: AsyncConnection, key: PairKey, state: PairState, who: str, why: str, at: datetime
+) -> PairState | None:
     """Store a decision, or undo one (``open``). Return the previous state, or None for an unknown pair.
 
     A pair that was never suspected can also be marked as the same person.
     """
-    said = dict(zip(("vpd", "person_id", "other"), key, strict=True))
-    before: State | None = await connection.scalar(_BEFORE, said)
+    params = dict(zip(("vpd", "person_id", "other"), key, strict=True))
+    before: PairState | None = await connection.scalar(_LOCK_STATE, params)
     decided = {"state": state, "who": who, "why": why, "at": None if state == "open" else at}
-    await connection.execute(_DECIDE, said | decided)
+    await connection.execute(_DECIDE, params | decided)
     return before
 
 
-async def listing(
+async def list_pairs(
     connection: AsyncConnection, vpd: str, state: str, limit: int, after: tuple[str, str] = ("", "")
 ) -> Sequence[Row[Any]]:
     """Return a page of a trust's pairs after a pair of person IDs, optionally filtered by state."""
-    place = tuple_(DUPLICATES.c.person_id, DUPLICATES.c.other_person_id)
-    query = select(DUPLICATES).where(DUPLICATES.c.vpd == vpd, place > tuple_(*map(literal, after)))
+    sort_key = tuple_(DUPLICATES.c.person_id, DUPLICATES.c.other_person_id)
+    query = select(DUPLICATES).where(DUPLICATES.c.vpd == vpd, sort_key > tuple_(*map(literal, after)))
     if state:
         query = query.where(DUPLICATES.c.state == state)
     return (await connection.execute(query.order_by(*DUPLICATES.primary_key.columns).limit(limit))).all()
 
 
-async def pair(connection: AsyncConnection, vpd: str, one: str, other: str) -> Sequence[Row[Any]]:
+async def get_pair(connection: AsyncConnection, vpd: str, person_id: str, other_id: str) -> Sequence[Row[Any]]:
     """Return the row for two records, given in either order, as a list of at most one."""
-    key = dict(zip(("vpd", "person_id", "other_person_id"), pair_key(vpd, one, other), strict=True))
+    key = dict(zip(("vpd", "person_id", "other_person_id"), pair_key(vpd, person_id, other_id), strict=True))
     return (await connection.execute(select(DUPLICATES).filter_by(**key))).all()
 
 
-def _coarse(name: str) -> str:
-    return "".join(sign for sign in name if sign in _A_TO_Z)
+def _ascii_letters(name: str) -> str:
+    return "".join(char for char in name if char in _A_TO_Z)
 
 
-def _alike(condition: str, given: str) -> str:
+def _candidate_sql(condition: str, precondition: str) -> str:
     """Return SQL that finds the people sharing a value with each input, unless too many share it."""
     return f"""
     SELECT s.vpd, s.person_id, o.owner AS other FROM said s
     CROSS JOIN LATERAL (
         SELECT array_agg(DISTINCT f.owner) AS owners, count(*) AS facts FROM (
-            SELECT f.owner FROM people.facts f WHERE f.vpd = s.vpd AND {condition} LIMIT {FACTS_LOOKED_AT}
+            SELECT f.owner FROM people.facts f WHERE f.vpd = s.vpd AND {condition} LIMIT {MAX_FACTS_SCANNED}
         ) f
     ) g CROSS JOIN LATERAL unnest(g.owners) AS o(owner)
-    WHERE {given} AND g.facts < {FACTS_LOOKED_AT} AND cardinality(g.owners) <= {MOST_ALIKE} AND o.owner <> s.person_id
+    WHERE {precondition} AND g.facts < {MAX_FACTS_SCANNED} AND cardinality(g.owners) <= {MAX_SHARED_RECORDS} AND o.owner <> s.person_id
     """
 
 
-_NAMED: Final = "regexp_replace(lower((f.data ->> '{column}') COLLATE \"C\"), '[^a-z]', '', 'g') = s.name"
-_BORN: Final = "f.data ->> 'date_of_birth' = s.birth"
+_SAME_NAME: Final = "regexp_replace(lower((f.data ->> '{column}') COLLATE \"C\"), '[^a-z]', '', 'g') = s.name"
+_SAME_BIRTH_DATE: Final = "f.data ->> 'date_of_birth' = s.birth"
 
-_LOOKALIKES: Final = text(
+_CANDIDATES: Final = text(
     "WITH said AS MATERIALIZED (SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), "
     "CAST(:ni_number AS text[]), CAST(:birth AS text[]), CAST(:name AS text[])) "
     "AS t(vpd, person_id, ni_number, birth, name))"
     + " UNION ".join((
-        _alike("f.data ->> 'ni_number' = s.ni_number", "s.ni_number <> ''"),
-        _alike(f"{_BORN} AND {_NAMED.format(column='last_name')}", "s.birth <> '' AND s.name <> ''"),
-        _alike(f"{_BORN} AND {_NAMED.format(column='previous_last_name')}", "s.birth <> '' AND s.name <> ''"),
+        _candidate_sql("f.data ->> 'ni_number' = s.ni_number", "s.ni_number <> ''"),
+        _candidate_sql(f"{_SAME_BIRTH_DATE} AND {_SAME_NAME.format(column='last_name')}", "s.birth <> '' AND s.name <> ''"),
+        _candidate_sql(f"{_SAME_BIRTH_DATE} AND {_SAME_NAME.format(column='previous_last_name')}", "s.birth <> '' AND s.name <> ''"),
     ))
 )  # fmt: skip
 
@@ -169,7 +169,7 @@ JOIN unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, other) O
     AND d.other_person_id = t.other
 """)
 
-_NEW: Final = text("""
+_INSERT_NEW: Final = text("""
 INSERT INTO people.duplicates (vpd, person_id, other_person_id, agree, state, revision)
 SELECT t.vpd, t.person_id, t.other, CAST('[]' AS jsonb), 'gone', 0
 FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:other AS text[]), CAST(:agree AS text[]))
@@ -177,7 +177,7 @@ FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:other AS tex
 WHERE t.agree <> '' ORDER BY 1, 2, 3 ON CONFLICT (vpd, person_id, other_person_id) DO NOTHING
 """)
 
-_KEEP: Final = text("""
+_UPDATE_AGREEMENTS: Final = text("""
 WITH said AS (
     SELECT t.vpd, t.person_id, t.other, to_jsonb(string_to_array(t.agree, ',')) AS agree
     FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:other AS text[]), CAST(:agree AS text[]))
@@ -211,7 +211,7 @@ WITH RECURSIVE asked AS (
 SELECT vpd, person_id, other FROM linked WHERE other <> person_id
 """)
 
-_BEFORE: Final = text("""
+_LOCK_STATE: Final = text("""
 SELECT state FROM people.duplicates WHERE (vpd, person_id, other_person_id) = (:vpd, :person_id, :other) FOR UPDATE
 """)
 

@@ -14,7 +14,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.duplicates.identity import Entry, is_another_person
-from services.people.reading import deletion_of, fact_of
+from services.people.reading import parse_deletion, parse_fact
 from shared.codes import LmsCode
 from shared.db import locks
 from shared.errors import RecordError
@@ -25,61 +25,61 @@ from shared.saved.spoilt import restore_whole_number
 _ENTITY: Final = "non_staff"
 _FIELD: Final = "reference"
 
-_Known = dict[tuple[str, str], list[str]]
+_KnownReferences = dict[tuple[str, str], list[str]]
 """Known references, by trust and folded form."""
 
 _Entries = dict[tuple[str, str], tuple[Version, Entry]]
 """The newest entry under each trust and reference, also of a person who was removed: their account still exists."""
 
 
-async def settle(connection: AsyncConnection, batch: Batch) -> None:
+async def normalise_references(connection: AsyncConnection, batch: Batch) -> None:
     """Rewrite a batch's references to their known spelling, and reject those that may be another person's.
 
     Locks these trusts' lists until the transaction ends.
     """
-    said = [record for record, _ in (*batch.facts, *batch.deletions) if record.entity == _ENTITY]
-    if not said:
+    list_records = [record for record, _ in (*batch.facts, *batch.deletions) if record.entity == _ENTITY]
+    if not list_records:
         return
-    for vpd in sorted({record.message.vpd for record in said}):
+    for vpd in sorted({record.message.vpd for record in list_records}):
         await locks.lock_for_transaction(connection, locks.make_references_key(vpd))
-    known, entries = await _load_known(connection, said)
-    spelled: dict[int, Record | RecordError] = {}
-    for record in sorted(said, key=lambda one: one.version.order):
-        result = _spelled(record, known)
-        spelled[id(record)] = result if isinstance(result, RecordError) else _check_person(result, entries)
-    _put(batch, spelled)
+    known, entries = await _load_known(connection, list_records)
+    resolved: dict[int, Record | RecordError] = {}
+    for record in sorted(list_records, key=lambda item: item.version.order):
+        result = _resolve_spelling(record, known)
+        resolved[id(record)] = result if isinstance(result, RecordError) else _check_person(result, entries)
+    _rebuild_batch(batch, resolved)
 
 
-def _put(batch: Batch, spelled: dict[int, Record | RecordError]) -> None:
+def _rebuild_batch(batch: Batch, resolved: dict[int, Record | RecordError]) -> None:
     """Replace a batch's records with their resolved versions, and move rejected ones to its errors."""
     facts, deletions = batch.facts, batch.deletions
     batch.facts, batch.deletions = [], []
     for record, fact in facts:
-        found = spelled.get(id(record), record)
-        if isinstance(found, RecordError):
-            batch.faulty.append((record.message, found))
+        result = resolved.get(id(record), record)
+        if isinstance(result, RecordError):
+            batch.faulty.append((record.message, result))
         else:
-            batch.facts.append((found, fact if found is record else fact_of(found)))
+            batch.facts.append((result, fact if result is record else parse_fact(result)))
     for record, deletion in deletions:
-        found = spelled.get(id(record), record)
-        if isinstance(found, RecordError):
-            batch.faulty.append((record.message, found))
+        result = resolved.get(id(record), record)
+        if isinstance(result, RecordError):
+            batch.faulty.append((record.message, result))
         else:
-            batch.deletions.append((found, deletion if found is record else deletion_of(found)))
+            batch.deletions.append((result, deletion if result is record else parse_deletion(result)))
 
 
-def _spelled(record: Record, known: _Known) -> Record | RecordError:
+def _resolve_spelling(record: Record, known: _KnownReferences) -> Record | RecordError:
     vpd, reference = record.message.vpd, record.fields[_FIELD]
-    alike = known[vpd, _folded(reference)]
-    if reference in alike:
+    similar = known[vpd, _fold(reference)]
+    if reference in similar:
         return record
-    same = [one for one in alike if one.lower() == reference.lower()]
+    same = [spelling for spelling in similar if spelling.lower() == reference.lower()]
     if len(same) == 1:
         return msgspec.structs.replace(record, fields=record.fields | {_FIELD: same[0]})
-    if alike:
+    if similar:
         return RecordError(LmsCode.L201, f"{_FIELD}: {LmsCode.L201.meaning}")
     if record.action != "delete":
-        alike.append(reference)
+        similar.append(reference)
     return record
 
 
@@ -98,16 +98,16 @@ def _check_person(record: Record, entries: _Entries) -> Record | RecordError:
     return record
 
 
-def _folded(reference: str) -> str:
+def _fold(reference: str) -> str:
     """Return the form that a reference shares with its likely misspellings."""
     number = restore_whole_number(reference)
     return number.lstrip("0") if number.isdecimal() else reference.lower()
 
 
-async def _load_known(connection: AsyncConnection, said: Sequence[Record]) -> tuple[_Known, _Entries]:
-    keys = sorted({(record.message.vpd, _folded(record.fields[_FIELD])) for record in said})
-    rows = await connection.execute(_ALIKE, {"vpd": [vpd for vpd, _ in keys], "folded": [one for _, one in keys]})
-    known: _Known = defaultdict(list)
+async def _load_known(connection: AsyncConnection, list_records: Sequence[Record]) -> tuple[_KnownReferences, _Entries]:
+    keys = sorted({(record.message.vpd, _fold(record.fields[_FIELD])) for record in list_records})
+    rows = await connection.execute(_SIMILAR_REFERENCES, {"vpd": [vpd for vpd, _ in keys], "folded": [spelling for _, spelling in keys]})
+    known: _KnownReferences = defaultdict(list)
     entries: _Entries = {}
     for row in rows:
         known[row.vpd, row.folded].append(row.key)
@@ -115,7 +115,7 @@ async def _load_known(connection: AsyncConnection, said: Sequence[Record]) -> tu
     return known, entries
 
 
-_ALIKE: Final = text(
+_SIMILAR_REFERENCES: Final = text(
     "WITH known AS MATERIALIZED (SELECT vpd, key, "
     "CASE WHEN key ~ '^[0-9]+([.]0+)?$' THEN ltrim(split_part(key, '.', 1), '0') ELSE lower(key) END "
     "AS folded FROM people.facts WHERE vpd = ANY(CAST(:vpd AS text[])) AND entity = 'non_staff') "

@@ -11,7 +11,7 @@ from typing import Final
 
 import msgspec
 
-from services.people.derivation.slices import NonStaff, PersonSlice, of_kind
+from services.people.derivation.slices import NonStaff, PersonSlice, parse_facts
 from shared.events import Person
 from shared.facts import Fact
 
@@ -31,58 +31,58 @@ class Identity(msgspec.Struct, frozen=True, gc=False):
         """A stable hash of the identity, or empty if it has too few fields to match anyone."""
         if sum(map(bool, (self.ni_number, self.birth_date, self.names))) < 2:
             return ""
-        said = "\x1f".join((self.ni_number, self.birth_date, *sorted(self.names)))
-        return hashlib.blake2b(said.encode(), digest_size=16).hexdigest()
+        joined = "\x1f".join((self.ni_number, self.birth_date, *sorted(self.names)))
+        return hashlib.blake2b(joined.encode(), digest_size=16).hexdigest()
 
 
-def identity_of(facts: Sequence[Fact], day: date) -> Identity:
+def build_identity(facts: Sequence[Fact], day: date) -> Identity:
     """Return the identity from a person's live facts. An earlier slice's name counts as a previous name."""
-    people = sorted(of_kind(facts, "person", PersonSlice), key=lambda one: one.effective_start)
-    listed = of_kind(facts, "non_staff", NonStaff)
-    if not people and not listed:
+    people = sorted(parse_facts(facts, "person", PersonSlice), key=lambda record: record.effective_start)
+    non_staff_entries = parse_facts(facts, "non_staff", NonStaff)
+    if not people and not non_staff_entries:
         return Identity()
     if not people:
-        birth = listed[0].date_of_birth
-        return Identity("", birth.isoformat() if birth else "", frozenset({spelt(listed[0].last_name)} - {""}))
-    begun = [one for one in people if one.effective_start <= day] or people[:1]
-    now = begun[-1]
-    names = {spelt(one.last_name) for one in begun} | {spelt(now.previous_last_name)}
+        birth = non_staff_entries[0].date_of_birth
+        return Identity("", birth.isoformat() if birth else "", frozenset({normalise_name(non_staff_entries[0].last_name)} - {""}))
+    begun = [record for record in people if record.effective_start <= day] or people[:1]
+    latest = begun[-1]
+    names = {normalise_name(record.last_name) for record in begun} | {normalise_name(latest.previous_last_name)}
     return Identity(
-        _ni(now.ni_number), now.date_of_birth.isoformat() if now.date_of_birth else "", frozenset(names - {""})
+        _normalise_ni_number(latest.ni_number), latest.date_of_birth.isoformat() if latest.date_of_birth else "", frozenset(names - {""})
     )
 
 
-def agreement(one: Identity, other: Identity) -> tuple[str, ...]:
+def agreeing_columns(first: Identity, second: Identity) -> tuple[str, ...]:
     """Return the columns in which two identities agree, or nothing if fewer than two do."""
     agree = [
         name
         for name, same in (
-            ("ni_number", bool(one.ni_number) and one.ni_number == other.ni_number),
-            ("birth_date", bool(one.birth_date) and one.birth_date == other.birth_date),
-            ("last_name", bool(one.names & other.names)),
+            ("ni_number", bool(first.ni_number) and first.ni_number == second.ni_number),
+            ("birth_date", bool(first.birth_date) and first.birth_date == second.birth_date),
+            ("last_name", bool(first.names & second.names)),
         )
         if same
     ]
     return tuple(agree) if len(agree) >= 2 else ()
 
 
-def spelt(name: str) -> str:
+def normalise_name(name: str) -> str:
     """Normalise a name by removing case, spaces, hyphens and apostrophes."""
-    plain = name.casefold()
-    return plain if plain.isalnum() else "".join(sign for sign in plain if sign.isalnum())
+    folded = name.casefold()
+    return folded if folded.isalnum() else "".join(char for char in folded if char.isalnum())
 
 
-def stands_for(group: Iterable[Person]) -> str:
+def choose_primary(group: Iterable[Person]) -> str:
     """Return the person ID of a group's primary record: employee before applicant before leaver.
 
     Ties go to the latest hire and then to the lowest person ID, so the result is deterministic.
     """
-    ranked = sorted(group, key=lambda one: one.person_id)
-    ranked.sort(key=lambda one: one.hire_date, reverse=True)
-    return min(ranked, key=lambda one: _RANKS.get(one.state, len(_RANKS))).person_id
+    ranked = sorted(group, key=lambda person: person.person_id)
+    ranked.sort(key=lambda person: person.hire_date, reverse=True)
+    return min(ranked, key=lambda person: _RANKS.get(person.state, len(_RANKS))).person_id
 
 
-def _ni(number: str) -> str:
+def _normalise_ni_number(number: str) -> str:
     """Normalise an NI number. One of the wrong length, such as a temporary number, becomes empty."""
-    plain = "".join(number.split()).upper()
-    return plain if len(plain) == _NI_LENGTH else ""
+    folded = "".join(number.split()).upper()
+    return folded if len(folded) == _NI_LENGTH else ""

@@ -4,15 +4,15 @@ from collections.abc import Mapping
 from datetime import date
 
 from services.people.duplicates import pairs
-from services.people.duplicates.rules import Identity, agreement, identity_of
+from services.people.duplicates.rules import Identity, agreeing_columns, build_identity
 from services.people.store import PersonKey
 from shared import events
 from shared.db.facts import FactStore
-from shared.db.unit import Unit
+from shared.db.unit import UnitOfWork
 
 
-async def suspect(
-    unit: Unit,
+async def detect_duplicates(
+    uow: UnitOfWork,
     facts: FactStore,
     changed: Mapping[PersonKey, Identity],
     causes: Mapping[PersonKey, events.Cause],
@@ -24,22 +24,22 @@ async def suspect(
     """
     if not changed:
         return
-    alike = {key: one for key, one in changed.items() if one.digest}
-    found = await pairs.lookalikes(unit.connection, alike) if alike else set()
-    keys = {pairs.pair_key(vpd, one, other) for (vpd, one), (_, other) in found}
-    keys |= await pairs.pairs_of(unit.connection, changed)
+    comparable = {key: identity for key, identity in changed.items() if identity.digest}
+    candidates = await pairs.find_candidates(uow.connection, comparable) if comparable else set()
+    keys = {pairs.pair_key(vpd, person_id, other_id) for (vpd, person_id), (_, other_id) in candidates}
+    keys |= await pairs.load_pair_keys(uow.connection, changed)
     if not keys:
         return
-    people = {(vpd, one) for vpd, *both in keys for one in both}
-    live = await facts.live(unit.connection, people)
-    identities = {key: identity_of(live.get(key, ()), day) for key in people}
-    agree = {key: agreement(identities[key[0], key[1]], identities[key[0], key[2]]) for key in keys}
-    for pair in await pairs.keep(unit.connection, agree):
-        unit.emit(_said(pair, causes), *pair.key[1:], pair.revision)
+    people = {(vpd, person_id) for vpd, *both in keys for person_id in both}
+    live = await facts.load_live(uow.connection, people)
+    identities = {key: build_identity(live.get(key, ()), day) for key in people}
+    agreements = {key: agreeing_columns(identities[key[0], key[1]], identities[key[0], key[2]]) for key in keys}
+    for pair in await pairs.save_agreements(uow.connection, agreements):
+        uow.emit(_build_event(pair, causes), *pair.key[1:], pair.revision)
 
 
-def _said(pair: pairs.Pair, causes: Mapping[PersonKey, events.Cause]) -> events.DuplicatePersonSuspected:
-    vpd, one, other = pair.key
-    known = [causes[key] for key in ((vpd, one), (vpd, other)) if key in causes]
+def _build_event(pair: pairs.Pair, causes: Mapping[PersonKey, events.Cause]) -> events.DuplicatePersonSuspected:
+    vpd, person_id, other_id = pair.key
+    known = [causes[key] for key in ((vpd, person_id), (vpd, other_id)) if key in causes]
     cause = max(known, key=lambda cause: cause.file_no)
-    return events.DuplicatePersonSuspected(vpd=vpd, cause=cause, person_id=one, other_person_id=other, agree=pair.agree)
+    return events.DuplicatePersonSuspected(vpd=vpd, cause=cause, person_id=person_id, other_person_id=other_id, agree=pair.agree)

@@ -13,32 +13,32 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from shared.db.rights.roles import Roles, create_missing_roles
 
 
-async def prepare(connection: AsyncConnection, roles: Roles, service: str, password: str) -> None:
+async def prepare_roles(connection: AsyncConnection, roles: Roles, service: str, password: str) -> None:
     """Create the roles and schema if they are missing, and set the login's password."""
-    role, reads = roles.login(service), roles.reader(service)
+    role, reader = roles.login(service), roles.reader(service)
     await create_missing_roles(connection, roles, service)
     quoted = await connection.scalar(text("SELECT quote_literal(CAST(:password AS text))"), {"password": password})
     await connection.exec_driver_sql(f"ALTER ROLE {role} PASSWORD {quoted}")
-    if not await connection.scalar(text(f"SELECT pg_has_role('{role}', '{reads}', 'MEMBER')")):
-        await connection.execute(text(f"GRANT {reads} TO {role}"))
+    if not await connection.scalar(text(f"SELECT pg_has_role('{role}', '{reader}', 'MEMBER')")):
+        await connection.execute(text(f"GRANT {reader} TO {role}"))
     if await connection.scalar(text("SELECT to_regnamespace(:name)"), {"name": service}) is None:
         await connection.execute(text(f"CREATE SCHEMA {service}"))
-    for name in (role, reads):
+    for name in (role, reader):
         if not await connection.scalar(text(f"SELECT has_schema_privilege('{name}', '{service}', 'USAGE')")):
             await connection.execute(text(f"GRANT USAGE ON SCHEMA {service} TO {name}"))
 
 
-async def missing(connection: AsyncConnection, roles: Roles, service: str) -> list[list[str]]:
+async def list_missing_grants(connection: AsyncConnection, roles: Roles, service: str) -> list[list[str]]:
     """Return the statements that a service's schema needs, as one list per table or sequence.
 
     Every table of the schema is checked, so that a new one cannot be forgotten.
     """
     names = {"schema": service, "role": roles.login(service), "reader": roles.reader(service)}
-    found = await connection.execute(_STATE, names)
-    return [statements for row in found if (statements := list(_of_one(roles, service, row)))]
+    rows = await connection.execute(_STATE, names)
+    return [statements for row in rows if (statements := list(_grants_for_relation(roles, service, row)))]
 
 
-async def missing_to_share(
+async def list_missing_shared_grants(
     connection: AsyncConnection, roles: Roles, schema: str, services: Sequence[str]
 ) -> list[str]:
     """Return the statements that give the services read and write access to a shared schema."""
@@ -46,7 +46,7 @@ async def missing_to_share(
     return list(await connection.scalars(_SHARED, {"schema": schema, "roles": logins}))
 
 
-def _of_one(roles: Roles, service: str, row: Row[*tuple[Any, ...]]) -> Iterator[str]:
+def _grants_for_relation(roles: Roles, service: str, row: Row[*tuple[Any, ...]]) -> Iterator[str]:
     name, role = f"{service}.{row.name}", roles.login(service)
     if row.is_sequence:
         if not row.usable:
@@ -55,10 +55,10 @@ def _of_one(roles: Roles, service: str, row: Row[*tuple[Any, ...]]) -> Iterator[
         if row.touched:
             yield f"REVOKE ALL ON {name} FROM {role}"
     else:
-        yield from _of_a_table(name, role, roles.reader(service), row)
+        yield from _grants_for_table(name, role, roles.reader(service), row)
 
 
-def _of_a_table(name: str, role: str, reads: str, row: Row[*tuple[Any, ...]]) -> Iterator[str]:
+def _grants_for_table(name: str, role: str, reader: str, row: Row[*tuple[Any, ...]]) -> Iterator[str]:
     if row.of_trusts:
         if not row.confined:
             yield f"ALTER TABLE {name} ENABLE ROW LEVEL SECURITY"
@@ -66,13 +66,13 @@ def _of_a_table(name: str, role: str, reads: str, row: Row[*tuple[Any, ...]]) ->
             yield f"CREATE POLICY work ON {name} TO {role} USING (true) WITH CHECK (true)"
         if "one_trust" not in row.policies:
             yield (
-                f"CREATE POLICY one_trust ON {name} FOR SELECT TO {reads} "
+                f"CREATE POLICY one_trust ON {name} FOR SELECT TO {reader} "
                 "USING (vpd = current_setting('esrbridge.vpd', true))"
             )
         for policy in row.policies_of_others:  # the role prefix was changed
-            yield f"ALTER POLICY {policy} ON {name} TO {role if policy == 'work' else reads}"
+            yield f"ALTER POLICY {policy} ON {name} TO {role if policy == 'work' else reader}"
         if not row.readable:
-            yield f"GRANT SELECT ON {name} TO {reads}"
+            yield f"GRANT SELECT ON {name} TO {reader}"
     if not row.workable:
         yield f"GRANT SELECT, INSERT, UPDATE, DELETE ON {name} TO {role}"
 

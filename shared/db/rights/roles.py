@@ -11,7 +11,7 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from shared.db.releases import HISTORIES, SERVICES
+from shared.db.releases import MIGRATION_PACKAGES, SERVICES
 from shared.errors import ConfigurationError
 
 PREFIX_VARIABLE: Final = "ESRBRIDGE_ROLE_PREFIX"
@@ -60,14 +60,14 @@ async def create_missing_roles(connection: AsyncConnection, roles: Roles, servic
             await connection.execute(text(f"CREATE ROLE {name} {option} NOSUPERUSER NOBYPASSRLS NOINHERIT"))
 
 
-async def claim_roles(connection: AsyncConnection, wanted: Roles | None, *, take_over: bool) -> Roles:
+async def claim_roles(connection: AsyncConnection, requested: Roles | None, *, take_over: bool) -> Roles:
     """Make the roles this database's own, and take its rights away from those of a former prefix.
 
-    Without ``wanted`` the database keeps the roles it has. Raises ConfigurationError, before changing anything, if the
+    Without ``requested`` the database keeps the roles it has. Raises ConfigurationError, before changing anything, if the
     roles belong to another database.
     """
     current = [Roles(prefix) for prefix in await connection.scalars(_PREFIXES) if _VALID_PREFIX.fullmatch(prefix)]
-    roles = wanted or next(iter(current), DEFAULT_ROLES)
+    roles = requested or next(iter(current), DEFAULT_ROLES)
     database = str(await connection.scalar(text("SELECT current_database()")))
     owner = await connection.scalar(_OWNER, {"names": roles.names, "comment": _COMMENT})
     if owner not in (None, database) and not take_over:
@@ -82,7 +82,7 @@ async def claim_roles(connection: AsyncConnection, wanted: Roles | None, *, take
     await _execute_each(connection, _SET_COMMENTS, names=roles.names, comment=_COMMENT + database)
     for former in current:
         if former != roles:
-            await _execute_each(connection, _REVOKE, names=former.names, schemas=list(HISTORIES))
+            await _execute_each(connection, _REVOKE, names=former.names, schemas=list(MIGRATION_PACKAGES))
             await _execute_each(connection, _CLEAR_COMMENTS, names=former.names, comment=_COMMENT + database)
     return roles
 

@@ -9,7 +9,7 @@ def create_told(schema: str) -> None:
     """Create the sequence counters of a service that publishes events derived from files."""
     op.create_table(
         "told",
-        *_file(),
+        *_file_key_columns(),
         sa.Column(
             "shard", sa.Integer(), nullable=False, comment="counters of one file, so that replicas need not wait"
         ),
@@ -19,7 +19,7 @@ def create_told(schema: str) -> None:
         sa.Column(
             "again", sa.Integer(), nullable=False, server_default="0", comment="up to here, all was told again later"
         ),
-        _now("told_at"),
+        _timestamp_column("told_at"),
         sa.PrimaryKeyConstraint("vpd", "stream", "file_no", "shard", name="told_pkey"),
         schema=schema,
     )
@@ -44,20 +44,20 @@ def create_heard(schema: str) -> None:
     """Create the tables that track files whose barriers are closed."""
     op.create_table(
         "waiting",
-        *_file(),
+        *_file_key_columns(),
         sa.Column("previous", sa.BigInteger(), nullable=False, comment="the file before it, whose gate opens first"),
-        _now("heard_at"),
+        _timestamp_column("heard_at"),
         sa.PrimaryKeyConstraint("vpd", "stream", "file_no", name="waiting_pkey"),
         schema=schema,
     )
     op.create_table(
         "heard",
-        *_file(),
+        *_file_key_columns(),
         sa.Column("service", sa.Text(), nullable=False, comment="that told them"),
         sa.Column("shard", sa.Integer(), nullable=False),
         sa.Column("numbers", INT4MULTIRANGE(), nullable=False),
         sa.Column("told", sa.Integer(), nullable=False, comment="how many there are; 0 while that is not known"),
-        _now("heard_at"),
+        _timestamp_column("heard_at"),
         sa.PrimaryKeyConstraint("vpd", "stream", "file_no", "service", "shard", name="heard_pkey"),
         schema=schema,
     )
@@ -69,7 +69,7 @@ def drop(schema: str, *tables: str) -> None:
         op.drop_table(table, schema=schema)
 
 
-def _file() -> tuple[sa.Column[str], sa.Column[str], sa.Column[int]]:
+def _file_key_columns() -> tuple[sa.Column[str], sa.Column[str], sa.Column[int]]:
     return (
         sa.Column("vpd", sa.Text(), nullable=False),
         sa.Column("stream", sa.Text(), nullable=False),
@@ -77,5 +77,5 @@ def _file() -> tuple[sa.Column[str], sa.Column[str], sa.Column[int]]:
     )
 
 
-def _now(name: str) -> sa.Column[object]:
+def _timestamp_column(name: str) -> sa.Column[object]:
     return sa.Column(name, sa.DateTime(timezone=True), nullable=False, server_default=sa.func.now())

@@ -11,14 +11,14 @@ def create(schema: str) -> None:
     """Create a service's scheduler tables."""
     op.create_table(
         "nights",
-        _text("vpd"),
-        _text("step"),
+        _text_column("vpd"),
+        _text_column("step"),
         sa.Column("day", sa.Date(), nullable=False),
-        _moment("due_at", nullable=False),
-        _moment("next_at", nullable=False, comment="not to be tried before"),
-        _text("state", comment="due, running, failed (tried again), done or covered"),
-        _moment("started_at", comment="of the last attempt"),
-        _moment("ended_at"),
+        _timestamp_column("due_at", nullable=False),
+        _timestamp_column("next_at", nullable=False, comment="not to be tried before"),
+        _text_column("state", comment="due, running, failed (tried again), done or covered"),
+        _timestamp_column("started_at", comment="of the last attempt"),
+        _timestamp_column("ended_at"),
         sa.Column(
             "late",
             sa.Boolean(),
@@ -27,8 +27,8 @@ def create(schema: str) -> None:
             comment="ended too long after it was due",
         ),
         sa.Column("attempts", sa.Integer(), nullable=False, server_default="0"),
-        _counts(),
-        _text("code", comment="of the last failure", default=""),
+        _result_column(),
+        _text_column("code", comment="of the last failure", default=""),
         sa.Column("covered_by", sa.Date(), comment="a later day that was run for this one too"),
         sa.PrimaryKeyConstraint("vpd", "step", "day", name="nights_pkey"),
         schema=schema,
@@ -37,16 +37,16 @@ def create(schema: str) -> None:
     op.create_index("nights_pending", "nights", ["due_at"], schema=schema, postgresql_where=pending)
     op.create_table(
         "night_runs",
-        _text("vpd"),
+        _text_column("vpd"),
         sa.Column("id", sa.BigInteger(), sa.Identity(always=True), nullable=False),
-        _text("step"),
+        _text_column("step"),
         sa.Column("day", sa.Date(), nullable=False),
-        _moment("asked_at", nullable=False),
-        _text("who"),
-        _text("why"),
-        _moment("ended_at"),
-        _counts(),
-        _text("code", comment="of the failure", default=""),
+        _timestamp_column("asked_at", nullable=False),
+        _text_column("who"),
+        _text_column("why"),
+        _timestamp_column("ended_at"),
+        _result_column(),
+        _text_column("code", comment="of the failure", default=""),
         sa.PrimaryKeyConstraint("vpd", "id", name="night_runs_pkey"),
         schema=schema,
     )
@@ -59,13 +59,13 @@ def drop(schema: str) -> None:
     op.drop_table("nights", schema=schema)
 
 
-def _text(name: str, comment: str | None = None, default: str | None = None) -> sa.Column[str]:
+def _text_column(name: str, comment: str | None = None, default: str | None = None) -> sa.Column[str]:
     return sa.Column(name, sa.Text(), nullable=False, comment=comment, server_default=default)
 
 
-def _moment(name: str, *, nullable: bool = True, comment: str | None = None) -> sa.Column[datetime]:
+def _timestamp_column(name: str, *, nullable: bool = True, comment: str | None = None) -> sa.Column[datetime]:
     return sa.Column(name, sa.DateTime(timezone=True), nullable=nullable, comment=comment)
 
 
-def _counts() -> sa.Column[object]:
+def _result_column() -> sa.Column[object]:
     return sa.Column("result", postgresql.JSONB(), nullable=False, server_default="{}", comment="what was counted")

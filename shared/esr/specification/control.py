@@ -19,8 +19,8 @@ OnBreak = Literal["hold_and_offer_full", "hold_and_request_full"]
 ConfirmDetail = Literal["exceptions_only", "every_record", "file_only"]
 
 #: Settings that exist to say how things are; the product knows this one way.
-_FIXED = {"structural_error": "quarantine_whole_file", "record_error": "reject_record_continue"}
-_SETTINGS = (*_FIXED, "interface_versions", "trailer_count", "sequence", "window", "confirm_detail")
+_SINGLE_VALUE_SETTINGS = {"structural_error": "quarantine_whole_file", "record_error": "reject_record_continue"}
+_SETTINGS = (*_SINGLE_VALUE_SETTINGS, "interface_versions", "trailer_count", "sequence", "window", "confirm_detail")
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +66,7 @@ class Control:
 def read_control(section: Section, kinds: Mapping[str, Kind]) -> Control:
     """Read the ``control`` section. Raises ConfigurationError for a mistake or for what is not supported."""
     section.only(_SETTINGS)
-    for setting, supported in _FIXED.items():
+    for setting, supported in _SINGLE_VALUE_SETTINGS.items():
         section.one_of(setting, (supported,))
     versions = section.texts("interface_versions")
     if not versions:
@@ -74,13 +74,13 @@ def read_control(section: Section, kinds: Mapping[str, Kind]) -> Control:
     return Control(
         interface_versions=versions,
         trailer_count=cast("TrailerCount", section.one_of("trailer_count", get_args(TrailerCount))),
-        sequence=_sequence(section.section("sequence")),
-        window=_window(section.section("window")),
-        confirm_detail=_confirm_detail(section.section("confirm_detail"), kinds),
+        sequence=_read_sequence(section.section("sequence")),
+        window=_read_window(section.section("window")),
+        confirm_detail=_read_confirm_detail(section.section("confirm_detail"), kinds),
     )
 
 
-def _sequence(section: Section) -> Sequence:
+def _read_sequence(section: Section) -> Sequence:
     section.only(("start", "gap", "duplicate", "reset_on_full"))
     section.one_of("duplicate", ("ignore_with_warning",))
     return Sequence(
@@ -90,7 +90,7 @@ def _sequence(section: Section) -> Sequence:
     )
 
 
-def _window(section: Section) -> Window:
+def _read_window(section: Section) -> Window:
     section.only(("check", "on_break"))
     return Window(
         check=cast("WindowCheck", section.one_of("check", get_args(WindowCheck))),
@@ -98,11 +98,11 @@ def _window(section: Section) -> Window:
     )
 
 
-def _confirm_detail(section: Section, kinds: Mapping[str, Kind]) -> dict[str, ConfirmDetail]:
+def _read_confirm_detail(section: Section, kinds: Mapping[str, Kind]) -> dict[str, ConfirmDetail]:
     confirming = {code for code, kind in kinds.items() if kind.confirms}
     if set(section) != confirming:
-        wanted = ", ".join(sorted(confirming)) or "none, as no kind confirms another"
-        raise ConfigurationError(f"{section.place} must name the confirming kinds: {wanted}.")
+        expected = ", ".join(sorted(confirming)) or "none, as no kind confirms another"
+        raise ConfigurationError(f"{section.place} must name the confirming kinds: {expected}.")
     # ESR's confirmations are processed per record: a record it omits stays open.
     allowed = {"lms_to_esr": get_args(ConfirmDetail), "esr_to_lms": ("every_record",)}
     return {kind: cast("ConfirmDetail", section.one_of(kind, allowed[kinds[kind].flow])) for kind in section}

@@ -11,7 +11,7 @@ from shared.esr.specification.layout import SEQUENCE_SPAN, FileName
 from shared.esr.specification.yaml_source import Section
 from shared.esr.values import TimeFormat
 
-_DAY = TimeFormat("YYYYMMDD")  # in names, whatever form dates take inside the files
+_NAME_DATE_FORMAT = TimeFormat("YYYYMMDD")  # in names, whatever form dates take inside the files
 _PARTS = ("vpd", "kind", "date", "seq")
 
 
@@ -32,7 +32,7 @@ class FileNames:
         """Parse a file name. Raises FileRefusedError (F001) if it does not follow the rule."""
         match = self.pattern.fullmatch(name)
         try:
-            if match is not None and (iso := _DAY.to_iso(match["date"])) is not None:
+            if match is not None and (iso := _NAME_DATE_FORMAT.to_iso(match["date"])) is not None:
                 vpd, kind, day, seq = match["vpd"].upper(), match["kind"].upper(), date.fromisoformat(iso), match["seq"]
                 return FileName(self.spell(vpd, kind, day, int(seq)), vpd, kind, day, int(seq))
         except ValueError:
@@ -43,7 +43,7 @@ class FileNames:
     def spell(self, vpd: str, kind: str, day: date, seq: int) -> str:
         """Format a file name. Raises ValueError if it would not follow the rule."""
         number = f"{seq:0{self.seq_digits}d}"
-        name = self.template.format(**self.constants, vpd=vpd, kind=kind, date=_DAY.write(day), seq=number)
+        name = self.template.format(**self.constants, vpd=vpd, kind=kind, date=_NAME_DATE_FORMAT.write(day), seq=number)
         known = kind in self.lowest and self.lowest[kind] <= seq < SEQUENCE_SPAN
         if not known or self.pattern.fullmatch(name) is None:
             raise ValueError(f"the profile has no file name for these parts (kind {kind}, number {seq})")
@@ -79,17 +79,17 @@ def read_file_names(section: Section, lowest: Mapping[str, int], vpd_digits: int
         seq_digits=section.number("seq_digits", 1, 8),
         lowest=lowest,
     )
-    _prove(section.place, names, vpd_digits)
+    _verify_round_trip(section.place, names, vpd_digits)
     return names
 
 
-def _prove(place: str, names: FileNames, vpd_digits: int) -> None:
+def _verify_round_trip(location: str, names: FileNames, vpd_digits: int) -> None:
     day, vpd = date(2026, 3, 1), "9" * vpd_digits
     for kind, lowest in names.lowest.items():
         seq = max(1, lowest)
         try:
             parsed = names.parse(names.spell(vpd, kind, day, seq))
         except (ValueError, LookupError, FileRefusedError) as error:
-            raise ConfigurationError(f"{place}: template and regex do not fit each other for kind {kind}.") from error
+            raise ConfigurationError(f"{location}: template and regex do not fit each other for kind {kind}.") from error
         if (parsed.vpd, parsed.kind, parsed.date, parsed.seq) != (vpd, kind, day, seq):
-            raise ConfigurationError(f"{place}: template and regex do not fit each other for kind {kind}.")
+            raise ConfigurationError(f"{location}: template and regex do not fit each other for kind {kind}.")

@@ -13,7 +13,7 @@ _LONG_HEADER = {"file_name", "created", "vpd", "previous_run", "current_run", "i
 _SHORT_HEADER = {"file_name", "as_at"}
 _TRAILER = ["record_type", "record_count"]
 #: The counter of requests: they all have the number 1.
-_REQUESTS = "fixed_1"
+_REQUEST_COUNTER = "fixed_1"
 _KIND_SETTINGS = ("flow", "mode", "counter", "confirmed_by", "confirms", "header", "trailer", "seed")
 
 
@@ -21,7 +21,7 @@ def read_kinds(
     section: Section, holds: Section, routing: Section, records: Mapping[str, RecordLayout]
 ) -> tuple[dict[str, Kind], frozenset[str]]:
     """Return the file kinds by code, and the record types that are skipped silently."""
-    kinds = {code: _kind(section.section(code), code, holds, routing, records) for code in section}
+    kinds = {code: _read_kind(section.section(code), code, holds, routing, records) for code in section}
     for kind in kinds.values():
         _check_relations(f"{section.place}, {kind.code}", kind, kinds, records)
     for code in holds:
@@ -36,14 +36,14 @@ def read_kinds(
     return kinds, ignored
 
 
-def _kind(entry: Section, code: str, holds: Section, routing: Section, records: Mapping[str, RecordLayout]) -> Kind:
+def _read_kind(entry: Section, code: str, kinds_records: Section, routing: Section, records: Mapping[str, RecordLayout]) -> Kind:
     entry.only(_KIND_SETTINGS)
-    types = holds.texts(code, ())
+    types = kinds_records.texts(code, ())
     for name in types:
         if name not in records:
-            raise ConfigurationError(f"{holds.place}, {code}: unknown record {name}.")
+            raise ConfigurationError(f"{kinds_records.place}, {code}: unknown record {name}.")
         if records[name].code != name or name not in routing:
-            raise ConfigurationError(f"{holds.place}, {code}: {name} has no entry in routing (none if it is not used).")
+            raise ConfigurationError(f"{kinds_records.place}, {code}: {name} has no entry in routing (none if it is not used).")
     header, trailer = entry.text("header"), entry.text("trailer")
     _check_control_lines(entry.place, header, trailer, records)
     mode = cast("Mode", entry.one_of("mode", get_args(Mode)))
@@ -51,7 +51,7 @@ def _kind(entry: Section, code: str, holds: Section, routing: Section, records: 
         code=code,
         flow=cast("Flow", entry.one_of("flow", get_args(Flow))),
         mode=mode,
-        counter=entry.one_of("counter", (_REQUESTS,)) if mode == "request" else entry.text("counter"),
+        counter=entry.one_of("counter", (_REQUEST_COUNTER,)) if mode == "request" else entry.text("counter"),
         header=header,
         trailer=None if trailer == "none" else trailer,
         records=frozenset(types),
@@ -61,31 +61,31 @@ def _kind(entry: Section, code: str, holds: Section, routing: Section, records: 
     )
 
 
-def _check_relations(place: str, kind: Kind, kinds: Mapping[str, Kind], records: Mapping[str, RecordLayout]) -> None:
+def _check_relations(location: str, kind: Kind, kinds: Mapping[str, Kind], records: Mapping[str, RecordLayout]) -> None:
     for other in (*kind.confirms, *filter(None, [kind.confirmed_by, kind.seed])):
         if other not in kinds:
-            raise ConfigurationError(f"{place}: {other} is not a kind of this profile.")
+            raise ConfigurationError(f"{location}: {other} is not a kind of this profile.")
     if any(kinds[other].confirmed_by != kind.code for other in kind.confirms) or (
         kind.confirmed_by is not None and kind.code not in kinds[kind.confirmed_by].confirms
     ):
-        raise ConfigurationError(f"{place}: confirms and confirmed_by do not fit each other.")
+        raise ConfigurationError(f"{location}: confirms and confirmed_by do not fit each other.")
     if kind.seed is not None:
         full = kinds[kind.seed]
-        if kind.mode != "request" or full.mode != "full" or _width(records, kind) == _width(records, full):
-            raise ConfigurationError(f"{place}: seed stands at a request and names a full kind with another header.")
+        if kind.mode != "request" or full.mode != "full" or _header_width(records, kind) == _header_width(records, full):
+            raise ConfigurationError(f"{location}: seed stands at a request and names a full kind with another header.")
 
 
-def _width(records: Mapping[str, RecordLayout], kind: Kind) -> int:
+def _header_width(records: Mapping[str, RecordLayout], kind: Kind) -> int:
     return len(records[kind.header].columns)
 
 
-def _check_control_lines(place: str, header: str, trailer: str, records: Mapping[str, RecordLayout]) -> None:
+def _check_control_lines(location: str, header: str, trailer: str, records: Mapping[str, RecordLayout]) -> None:
     if header not in records or (trailer != "none" and trailer not in records):
-        raise ConfigurationError(f"{place}: header {header} or trailer {trailer} is not a record of this profile.")
+        raise ConfigurationError(f"{location}: header {header} or trailer {trailer} is not a record of this profile.")
     names = {column.name for column in records[header].columns if column.kept}
     if names not in (_LONG_HEADER, _SHORT_HEADER):
         raise ConfigurationError(
-            f"{place}: header {header} must hold {', '.join(sorted(_LONG_HEADER))}, or only file_name and as_at."
+            f"{location}: header {header} must hold {', '.join(sorted(_LONG_HEADER))}, or only file_name and as_at."
         )
     if trailer != "none" and [column.name for column in records[trailer].columns] != _TRAILER:
-        raise ConfigurationError(f"{place}: trailer {trailer} must hold record_type and record_count.")
+        raise ConfigurationError(f"{location}: trailer {trailer} must hold record_type and record_count.")

@@ -14,13 +14,13 @@ ColumnCount = Literal["strict", "record"]
 #: Encodings in which delimiter, digits and line ends are single ASCII bytes.
 _ENCODINGS = ("iso-8859-1", "iso-8859-15", "windows-1252", "utf-8", "us-ascii")
 #: Settings that exist to say how the files are; the code knows this one way.
-_FIXED = {"quoting": "none", "escaping": "none", "timezone": "Europe/London"}
+_SINGLE_VALUE_SETTINGS = {"quoting": "none", "escaping": "none", "timezone": "Europe/London"}
 #: What Windows-1252 has where ISO 8859 has invisible control characters. Its apostrophes become the plain one: a name
 #: is to be the same wherever it is compared.
-_WINDOWS = {byte: bytes([byte]).decode("windows-1252", "replace") for byte in range(0x80, 0xA0)}
-_WINDOWS |= dict.fromkeys((0x91, 0x92), "'")
+_WINDOWS_1252_REPLACEMENTS = {byte: bytes([byte]).decode("windows-1252", "replace") for byte in range(0x80, 0xA0)}
+_WINDOWS_1252_REPLACEMENTS |= dict.fromkeys((0x91, 0x92), "'")
 _SETTINGS = (
-    *_FIXED, "encoding", "windows_signs", "delimiter", "header_row", "column_count", "line_ending", "blank_lines",
+    *_SINGLE_VALUE_SETTINGS, "encoding", "windows_signs", "delimiter", "header_row", "column_count", "line_ending", "blank_lines",
     "date", "timestamp", "null_timestamp", "open_end_dates",
 )  # fmt: skip
 
@@ -49,12 +49,12 @@ class Syntax:
 
         In an optional column, an open-end date counts as empty.
         """
-        place = (column.type, column.required)
-        if place not in self._tables:
+        cache_key = (column.type, column.required)
+        if cache_key not in self._tables:
             formats = {"D": (self.dates,), "T": (self.timestamps,), "DT": (self.timestamps, self.dates)}
             empties = () if column.required else (*filter(None, self.open_end_dates), self.null_timestamp)
-            self._tables[place] = IsoTable(formats[column.type], empties)
-        return self._tables[place]
+            self._tables[cache_key] = IsoTable(formats[column.type], empties)
+        return self._tables[cache_key]
 
     def timestamp_to_iso(self, text: str) -> str | None:
         """ISO form of a timestamp, ``""`` for the null timestamp, None for neither."""
@@ -64,7 +64,7 @@ class Syntax:
 def read_syntax(section: Section) -> Syntax:
     """Read the ``physical`` section. Raises ConfigurationError for a mistake or for what is not supported."""
     section.only(_SETTINGS)
-    for setting, supported in _FIXED.items():
+    for setting, supported in _SINGLE_VALUE_SETTINGS.items():
         section.one_of(setting, (supported,))
     if section.flag("header_row", default=False):
         raise ConfigurationError(f"{section.place}: header_row true is not supported.")
@@ -79,15 +79,15 @@ def read_syntax(section: Section) -> Syntax:
         delimiter=delimiter,
         column_count=cast("ColumnCount", section.one_of("column_count", get_args(ColumnCount))),
         line_ending={"crlf": "\r\n", "lf": "\n"}[endings.one_of("write", ("crlf", "lf"))],
-        dates=_time_format(section, "date", has_time=False),
-        timestamps=_time_format(section, "timestamp", has_time=True),
+        dates=_read_time_format(section, "date", has_time=False),
+        timestamps=_read_time_format(section, "timestamp", has_time=True),
         null_timestamp=section.text("null_timestamp"),
         open_end_dates=section.texts("open_end_dates"),
-        signs=_WINDOWS if section.one_of("windows_signs", ("read", "refuse"), "read") == "read" else {},
+        signs=_WINDOWS_1252_REPLACEMENTS if section.one_of("windows_signs", ("read", "refuse"), "read") == "read" else {},
     )
 
 
-def _time_format(section: Section, key: str, *, has_time: bool) -> TimeFormat:
+def _read_time_format(section: Section, key: str, *, has_time: bool) -> TimeFormat:
     try:
         time_format = TimeFormat(section.text(key))
     except ValueError as error:

@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator
 from typing import Final, cast
 
 from shared.errors import ConfigurationError
-from shared.saved.written import NoYamlError, read_yaml
+from shared.saved.written import InvalidYamlError, read_yaml
 
 _FLAGS: Final = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
 _NUMBER: Final = re.compile(r"[-+]?[0-9]+(?:_[0-9]+)*", re.ASCII)
@@ -36,7 +36,7 @@ class Section:
         """Reject unknown keys, which are usually typos."""
         for key in self._values:
             if key not in allowed:
-                raise ConfigurationError(f"{self.place}: {key} is not a setting; known are {_listed(allowed)}.")
+                raise ConfigurationError(f"{self.place}: {key} is not a setting; known are {_join_sorted(allowed)}.")
 
     def raw(self, key: str) -> object:
         """The value as it is written."""
@@ -61,7 +61,7 @@ class Section:
         """Return a string from a fixed set."""
         value = self.text(key, default)
         if value not in allowed:
-            raise ConfigurationError(f"{self.place}: {key} is {value!r}; supported: {_listed(allowed)}.")
+            raise ConfigurationError(f"{self.place}: {key} is {value!r}; supported: {_join_sorted(allowed)}.")
         return value
 
     def texts(self, key: str, default: tuple[str, ...] | None = None) -> tuple[str, ...]:
@@ -78,10 +78,10 @@ class Section:
         if key not in self._values:
             return default
         value = self._values[key]
-        said = _FLAGS.get(value.casefold()) if isinstance(value, str) else None
-        if said is None:
+        parsed = _FLAGS.get(value.casefold()) if isinstance(value, str) else None
+        if parsed is None:
             raise ConfigurationError(f"{self.place}: {key} must be true or false.")
-        return said
+        return parsed
 
     def number(self, key: str, lowest: int, highest: int) -> int:
         """A whole number between two bounds."""
@@ -95,13 +95,13 @@ class Section:
 def parse_yaml(text: str, place: str) -> Section:
     """The document as a Section."""
     try:
-        written = read_yaml(text)
-    except NoYamlError as error:
+        document = read_yaml(text)
+    except InvalidYamlError as error:
         raise ConfigurationError(f"{place} is not readable YAML: {error.text}.") from error
-    for one in written.repeated:
-        raise ConfigurationError(f"{place}: {one.place[-1]} {one.text}. {one.remedy}")
-    return Section(place, written.said)
+    for duplicate in document.duplicates:
+        raise ConfigurationError(f"{place}: {duplicate.place[-1]} {duplicate.text}. {duplicate.remedy}")
+    return Section(place, document.data)
 
 
-def _listed(values: Collection[str]) -> str:
+def _join_sorted(values: Collection[str]) -> str:
     return ", ".join(sorted(values))

@@ -3,22 +3,22 @@
 Start with ``load_lms_profile``. ``check_lms_file`` checks that a file is readable, and ``read_completions`` reads it.
 """
 
-from shared.lms.files.non_staff import NonStaffReading
+from shared.lms.files.non_staff import NonStaffRowParser
 from shared.lms.files.profile import (
     NON_STAFF,
-    OWN,
+    NATIVE_PROFILE_NAME,
     LmsProfile,
     is_lms_profile,
-    lms_profiles,
+    list_lms_profiles,
     load_lms_profile,
     non_staff_profile,
-    own_profile,
-    standings_profile,
+    native_profile,
+    status_profile,
 )
-from shared.lms.files.reading import Completion, Reading, read_completions
+from shared.lms.files.reading import Completion, RowParser, read_completions
 from shared.lms.files.subjects import FIELDS, GONE, HISTORY, MANDATORY, STATUSES, SUBJECTS, WITHDRAWN
 from shared.lms.files.validate import LmsStructure, LmsValidation, check_lms_file, validate_lms_file
-from shared.lms.files.wrong import Wrong
+from shared.lms.files.wrong import FieldError
 from shared.saved.rows import UnreadableFileError
 
 __all__ = [
@@ -27,7 +27,7 @@ __all__ = [
     "HISTORY",
     "MANDATORY",
     "NON_STAFF",
-    "OWN",
+    "NATIVE_PROFILE_NAME",
     "STATUSES",
     "SUBJECTS",
     "WITHDRAWN",
@@ -35,17 +35,17 @@ __all__ = [
     "LmsProfile",
     "LmsStructure",
     "LmsValidation",
-    "NonStaffReading",
-    "Reading",
+    "NonStaffRowParser",
+    "RowParser",
     "UnreadableFileError",
-    "Wrong",
+    "FieldError",
     "check_lms_file",
     "is_lms_profile",
-    "lms_profiles",
+    "list_lms_profiles",
     "load_lms_profile",
     "non_staff_profile",
-    "own_profile",
+    "native_profile",
     "read_completions",
-    "standings_profile",
+    "status_profile",
     "validate_lms_file",
 ]

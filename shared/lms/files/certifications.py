@@ -4,50 +4,50 @@ from collections.abc import Mapping
 
 from shared.codes import LmsCode
 from shared.lms.files.subjects import GONE, HISTORY, STATUSES
-from shared.lms.files.values import Reading
-from shared.lms.files.wrong import Wrong
+from shared.lms.files.values import RowParser
+from shared.lms.files.wrong import FieldError
 
 
-class StandingReading(Reading):
+class StatusRowParser(RowParser):
     """Parses rows of the bridge's own status files, which already use its status names."""
 
-    def take(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[Wrong]]:
+    def parse(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[FieldError]]:
         """Return a row's fields and validation errors."""
-        fields, wrong = self._understood(values)
+        fields, errors = self._normalise(values)
         if fields.get("status") not in (*STATUSES, HISTORY, GONE):
-            wrong.append(self._wrong(LmsCode.L107, "status"))
+            errors.append(self._field_error(LmsCode.L107, "status"))
         mandatory = self._profile.subject.mandatory
-        return fields, wrong + [self._wrong(LmsCode.L101, name) for name in mandatory if name not in fields]
+        return fields, errors + [self._field_error(LmsCode.L101, name) for name in mandatory if name not in fields]
 
 
-class CertificationReading(Reading):
+class CertificationRowParser(RowParser):
     """Parses the rows of a certification report.
 
     Totara keeps dates only for people who are certified, before or during the renewal window. Its status column shows
     whether recertification has begun; another column shows whether it is due.
     """
 
-    def take(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[Wrong]]:
+    def parse(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[FieldError]]:
         """Return a row's fields and validation errors. Blank values count as missing.
 
         ``status`` is missing if the report omits it and there is no completion to infer it from.
         """
-        fields, wrong = self._understood(values)
-        self._tell_status(fields, wrong)
+        fields, errors = self._normalise(values)
+        self._normalise_status(fields, errors)
         needs_date = fields.get("status") in ("certified", "window-open", HISTORY)
         mandatory = (*self._profile.subject.mandatory, *(("completed_at",) if needs_date else ()))
-        wrong += [self._wrong(LmsCode.L101, name) for name in mandatory if name not in fields]
-        return fields, wrong
+        errors += [self._field_error(LmsCode.L101, name) for name in mandatory if name not in fields]
+        return fields, errors
 
-    def _tell_status(self, fields: dict[str, str], wrong: list[Wrong]) -> None:
+    def _normalise_status(self, fields: dict[str, str], errors: list[FieldError]) -> None:
         """Map the status to the bridge's names. The renewal column takes precedence."""
         renewal = self._profile.statuses.get(fields.pop("renewal", "").casefold())
-        said = fields.get("status", "")
+        raw_status = fields.get("status", "")
         if "status" in self._fixed:
             return
-        status = self._profile.statuses.get(said.casefold(), "")
-        if said and not status:
-            wrong.append(self._wrong(LmsCode.L107, "status"))
+        status = self._profile.statuses.get(raw_status.casefold(), "")
+        if raw_status and not status:
+            errors.append(self._field_error(LmsCode.L107, "status"))
             return
         if renewal in ("window-open", "expired"):
             status = renewal

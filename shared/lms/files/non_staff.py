@@ -7,46 +7,46 @@ from typing import Final
 from shared.codes import Code, LmsCode
 from shared.esr.faults import RecordCode
 from shared.lms.files.profile import LmsProfile
-from shared.lms.files.times import times_of
-from shared.lms.files.wrong import LONGEST_TEXT, Wrong
-from shared.saved.addresses import is_address
+from shared.lms.files.times import create_date_parsers
+from shared.lms.files.wrong import MAX_FIELD_LENGTH, FieldError
+from shared.saved.addresses import is_email_address
 from shared.saved.code_pages import is_garbled_name
-from shared.saved.spoilt import SPOILT, restore_whole_number
-from shared.saved.typed import plain
+from shared.saved.spoilt import CELL_ERROR, restore_whole_number
+from shared.saved.typed import normalise_typography
 
 KINDS: Final = frozenset({"volunteer", "student", "bank", "honorary", "other"})
 ACTIONS: Final = frozenset({"put", "remove"})
 
-NEEDED: Final = ("reference", "kind", "last_name", "start")
+REQUIRED_FIELDS: Final = ("reference", "kind", "last_name", "start")
 """Fields required to add a person. Removal needs only the reference."""
 
-_NAMES: Final = ("first_name", "middle_names", "last_name")
+_NAME_FIELDS: Final = ("first_name", "middle_names", "last_name")
 
-_CENTURIES: Final = ("1900", "2100")
+_YEAR_RANGE: Final = ("1900", "2100")
 """The range of years for birth and start dates, as strings. End dates are unbounded."""
 
 _REFERENCE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,39}")
 """The reference becomes part of the account's idnumber, so it allows only characters that every LMS accepts."""
 
 
-class NonStaffReading:
+class NonStaffRowParser:
     """Parses non-staff rows according to one profile."""
 
     def __init__(self, profile: LmsProfile) -> None:
         self._profile = profile
-        self._times = times_of(profile)
+        self._times = create_date_parsers(profile)
         self._fixed = {field.name: field.fixed for field in profile.fields if field.fixed}
         self._headers = {field.name: field.header for field in profile.fields}
 
-    def take(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[Wrong]]:
+    def parse(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[FieldError]]:
         """Return a row's fields and validation errors. Blank values count as missing.
 
         ``action`` is always set in the result. Dates are ISO.
         """
-        fields = {name: text for name, value in values.items() if (text := plain(value.strip()))} | self._fixed
-        wrong = [self._wrong(RecordCode.R106, name) for name, value in fields.items() if "\0" in value]
-        wrong += [self._wrong(LmsCode.L104, name) for name, value in fields.items() if len(value) > LONGEST_TEXT]
-        wrong += [self._wrong(LmsCode.L109, name) for name, value in fields.items() if SPOILT.fullmatch(value)]
+        fields = {name: text for name, value in values.items() if (text := normalise_typography(value.strip()))} | self._fixed
+        errors = [self._field_error(RecordCode.R106, name) for name, value in fields.items() if "\0" in value]
+        errors += [self._field_error(LmsCode.L104, name) for name, value in fields.items() if len(value) > MAX_FIELD_LENGTH]
+        errors += [self._field_error(LmsCode.L109, name) for name, value in fields.items() if CELL_ERROR.fullmatch(value)]
         for name in ("action", "kind"):
             fields[name] = fields.get(name, "").lower()
         fields["action"] = fields["action"] or "put"
@@ -54,48 +54,48 @@ class NonStaffReading:
             del fields["kind"]
         if "organisation_id" in fields:
             fields["organisation_id"] = restore_whole_number(fields["organisation_id"])
-        wrong += self._words(fields)
-        wrong += self._days(fields)
-        needed = NEEDED if fields["action"] == "put" else NEEDED[:1]
-        wrong += [self._wrong(LmsCode.L101, name) for name in needed if name not in fields]
+        errors += self._validate_values(fields)
+        errors += self._normalise_dates(fields)
+        required = REQUIRED_FIELDS if fields["action"] == "put" else REQUIRED_FIELDS[:1]
+        errors += [self._field_error(LmsCode.L101, name) for name in required if name not in fields]
         if fields["action"] == "put" and "first_name" not in fields:
-            wrong.append(self._wrong(RecordCode.R114, "first_name"))
-        wrong += [self._wrong(LmsCode.L303, name) for name in _NAMES if is_garbled_name(fields.get(name, ""))]
-        return fields, wrong
+            errors.append(self._field_error(RecordCode.R114, "first_name"))
+        errors += [self._field_error(LmsCode.L303, name) for name in _NAME_FIELDS if is_garbled_name(fields.get(name, ""))]
+        return fields, errors
 
-    def _words(self, fields: dict[str, str]) -> list[Wrong]:
+    def _validate_values(self, fields: dict[str, str]) -> list[FieldError]:
         """Validate the fields that have a fixed set of values or a format."""
-        wrong = []
+        errors = []
         if fields["action"] not in ACTIONS:
-            wrong.append(self._wrong(RecordCode.R104, "action"))
+            errors.append(self._field_error(RecordCode.R104, "action"))
         if fields.get("kind", "other") not in KINDS:
-            wrong.append(self._wrong(RecordCode.R104, "kind"))
-        if "email" in fields and not is_address(fields["email"]):
+            errors.append(self._field_error(RecordCode.R104, "kind"))
+        if "email" in fields and not is_email_address(fields["email"]):
             del fields["email"]
-            wrong.append(self._wrong(RecordCode.R112, "email"))
+            errors.append(self._field_error(RecordCode.R112, "email"))
         if "reference" in fields and not _REFERENCE.fullmatch(fields["reference"]):
-            wrong.append(self._wrong(RecordCode.R107, "reference"))
-        return wrong
+            errors.append(self._field_error(RecordCode.R107, "reference"))
+        return errors
 
-    def _days(self, fields: dict[str, str]) -> list[Wrong]:
+    def _normalise_dates(self, fields: dict[str, str]) -> list[FieldError]:
         """Convert dates to ISO format and validate them."""
-        wrong = []
+        errors = []
         for name in self._profile.subject.times:
             if name in fields:
-                told = self._times[name][fields[name]]
-                if not told:
-                    wrong.append(self._wrong(LmsCode.L103, name))
-                elif name != "end" and not _CENTURIES[0] <= told < _CENTURIES[1]:
-                    wrong.append(self._wrong(LmsCode.L110, name))
-                fields[name] = told or fields[name]
-        if not wrong and fields.get("end", "9") < fields.get("start", ""):
-            wrong.append(Wrong(LmsCode.L103, self._header("end"), f"{self._header('end')}: is before the start"))
-        if not wrong and fields.get("date_of_birth", "") >= fields.get("start", "9"):
-            wrong.append(self._wrong(LmsCode.L110, "date_of_birth"))
-        return wrong
+                iso = self._times[name][fields[name]]
+                if not iso:
+                    errors.append(self._field_error(LmsCode.L103, name))
+                elif name != "end" and not _YEAR_RANGE[0] <= iso < _YEAR_RANGE[1]:
+                    errors.append(self._field_error(LmsCode.L110, name))
+                fields[name] = iso or fields[name]
+        if not errors and fields.get("end", "9") < fields.get("start", ""):
+            errors.append(FieldError(LmsCode.L103, self._header("end"), f"{self._header('end')}: is before the start"))
+        if not errors and fields.get("date_of_birth", "") >= fields.get("start", "9"):
+            errors.append(self._field_error(LmsCode.L110, "date_of_birth"))
+        return errors
 
     def _header(self, name: str) -> str:
         return self._headers.get(name) or name
 
-    def _wrong(self, code: Code, name: str) -> Wrong:
-        return Wrong(code, self._header(name), f"{self._header(name)}: {code.meaning}")
+    def _field_error(self, code: Code, name: str) -> FieldError:
+        return FieldError(code, self._header(name), f"{self._header(name)}: {code.meaning}")

@@ -13,10 +13,10 @@ ISO: Final = "iso"
 
 _PATTERN: Final = re.compile(r"(?:[^%]|%[aAdmyYbBHIMSp])+")
 _MONTH_FIRST: Final = re.compile(r"[^%]*%m[^%]*%d")
-_SOME_DAY: Final = datetime(2026, 3, 4)  # noqa: DTZ001 - only its day is looked at
+_SAMPLE_DATE: Final = datetime(2026, 3, 4)  # noqa: DTZ001 - only its day is looked at
 
 
-def zone_of(times: Section) -> ZoneInfo:
+def read_time_zone(times: Section) -> ZoneInfo:
     """Return the zone of times without an offset. Raises ConfigurationError."""
     name = times.text("zone", "Europe/London")
     try:
@@ -25,13 +25,13 @@ def zone_of(times: Section) -> ZoneInfo:
         raise ConfigurationError(f"{times.place}: {name} is not the name of a time zone.") from None
 
 
-def formats_of(times: Section, name: str) -> tuple[str, ...]:
+def read_formats(times: Section, name: str) -> tuple[str, ...]:
     """Return the formats that a field may have. Raises ConfigurationError."""
     formats = times.texts(name, (ISO,))
-    for one in formats:
-        if one != ISO and not _tells_a_day(one):
+    for pattern in formats:
+        if pattern != ISO and not _is_full_date_pattern(pattern):
             raise ConfigurationError(
-                f"{times.place}, {name}: {one!r} is neither iso nor a pattern of %a %A %d %m %y %Y %b %B %H %I %M %S "
+                f"{times.place}, {name}: {pattern!r} is neither iso nor a pattern of %a %A %d %m %y %Y %b %B %H %I %M %S "
                 "%p that tells a whole date."
             )
     if not formats:
@@ -39,11 +39,11 @@ def formats_of(times: Section, name: str) -> tuple[str, ...]:
     return formats
 
 
-def _tells_a_day(pattern: str) -> bool:
+def _is_full_date_pattern(pattern: str) -> bool:
     if not _PATTERN.fullmatch(pattern):
         return False
     try:
-        return datetime.strptime(_SOME_DAY.strftime(pattern), pattern).date() == _SOME_DAY.date()  # noqa: DTZ007
+        return datetime.strptime(_SAMPLE_DATE.strftime(pattern), pattern).date() == _SAMPLE_DATE.date()  # noqa: DTZ007
     except ValueError:
         return False
 

@@ -14,22 +14,22 @@ from zoneinfo import ZoneInfo
 
 from shared.errors import ConfigurationError
 from shared.esr.specification.yaml_source import Section, parse_yaml
-from shared.kept_text import text_at
-from shared.lms.files.patterns import formats_of, has_month_first, zone_of
+from shared.kept_text import read_snapshot_or_file
+from shared.lms.files.patterns import read_formats, has_month_first, read_time_zone
 from shared.lms.files.subjects import HISTORY, STATUSES, SUBJECTS, Subject
-from shared.saved.headings import Further, Heading, Headings
+from shared.saved.headings import ExtraColumnPolicy, Heading, Headings
 from shared.saved.text import NotTextError
 
-OWN: Final = "esrbridge-completions"
+NATIVE_PROFILE_NAME: Final = "esrbridge-completions"
 """The name of the profile for the bridge's own format."""
 
 NON_STAFF: Final = "esrbridge-non-staff"
 """The name of the profile of a trust's list of people who are not in ESR."""
 
-STANDINGS: Final = "totara-standings"
+STATUS_PROFILE_NAME: Final = "totara-standings"
 """The name of the profile for statuses from the Totara plugin."""
 
-Needed = Literal["value", "column", "nothing"]
+Requirement = Literal["value", "column", "nothing"]
 PersonForm = Literal["vpd-person_id", "person_id"]
 
 _ENCODINGS: Final = ("utf-8", "iso-8859-1", "windows-1252")
@@ -59,7 +59,7 @@ class Field:
     header: str = ""
     fixed: str = ""
     derived: bool = False
-    needed: Needed = "column"
+    needed: Requirement = "column"
     aliases: tuple[str, ...] = ()
 
 
@@ -78,7 +78,7 @@ class LmsProfile:
     encoding: str
     delimiter: str
     quote: str
-    further_columns: Further
+    further_columns: ExtraColumnPolicy
     person: PersonForm
     zone: ZoneInfo
     formats: Mapping[str, tuple[str, ...]]
@@ -90,7 +90,7 @@ class LmsProfile:
     @property
     def headings(self) -> Headings:
         """The columns that its files have."""
-        columns = [Heading(one.header, one.needed != "nothing", one.aliases) for one in self.fields if one.header]
+        columns = [Heading(column.header, column.needed != "nothing", column.aliases) for column in self.fields if column.header]
         return Headings(tuple(columns), self.further_columns)
 
     @property
@@ -99,23 +99,23 @@ class LmsProfile:
         return any(has_month_first(form) for forms in self.formats.values() for form in forms)
 
     @property
-    def current(self) -> bool:
+    def is_snapshot(self) -> bool:
         """Whether its files are full snapshots, so that anyone missing from one is no longer assigned."""
         return self.subject == SUBJECTS["certifications"] and not any(
-            one.name == "status" and one.fixed == HISTORY for one in self.fields
+            column.name == "status" and column.fixed == HISTORY for column in self.fields
         )
 
 
-def lms_profiles() -> list[str]:
+def list_lms_profiles() -> list[str]:
     """Return the names of the built-in profiles."""
-    return sorted(_built_in())
+    return sorted(_read_built_in_profiles())
 
 
 def is_lms_profile(name_or_path: str | Path) -> bool:
     """Return whether this is a completion file profile, not an ESR one. Raises ConfigurationError."""
     if not _is_path(name_or_path):
-        return name_or_path in _built_in()
-    return "lms_profile" in _source(name_or_path)
+        return name_or_path in _read_built_in_profiles()
+    return "lms_profile" in _load_source(name_or_path)
 
 
 def load_lms_profile(name_or_path: str | Path) -> LmsProfile:
@@ -124,7 +124,7 @@ def load_lms_profile(name_or_path: str | Path) -> LmsProfile:
     A string with a slash or ending in ``.yaml`` or ``.yml`` is a path. Raises ConfigurationError naming the mistake and
     its location.
     """
-    return _build(_source(name_or_path))
+    return _build_profile(_load_source(name_or_path))
 
 
 def completions_profile(name_or_path: str) -> LmsProfile:
@@ -136,9 +136,9 @@ def completions_profile(name_or_path: str) -> LmsProfile:
 
 
 @cache
-def own_profile() -> LmsProfile:
+def native_profile() -> LmsProfile:
     """Return the profile for the bridge's own format."""
-    return load_lms_profile(OWN)
+    return load_lms_profile(NATIVE_PROFILE_NAME)
 
 
 @cache
@@ -148,71 +148,71 @@ def non_staff_profile() -> LmsProfile:
 
 
 @cache
-def standings_profile() -> LmsProfile:
+def status_profile() -> LmsProfile:
     """Return the profile of the files that archive statuses from the Totara plugin."""
-    return load_lms_profile(STANDINGS)
+    return load_lms_profile(STATUS_PROFILE_NAME)
 
 
 def _is_path(name_or_path: str | Path) -> bool:
     return isinstance(name_or_path, Path) or "/" in name_or_path or name_or_path.endswith((".yaml", ".yml"))
 
 
-def _built_in() -> dict[str, str]:
+def _read_built_in_profiles() -> dict[str, str]:
     folder = resources.files("shared.lms.files.profiles")
     files = [entry for entry in folder.iterdir() if entry.name.endswith(".yaml")]
     return {entry.name.removesuffix(".yaml"): entry.read_text(encoding="utf-8") for entry in files}
 
 
-def _source(name_or_path: str | Path) -> Section:
-    place = f"Completion profile {name_or_path}"
+def _load_source(name_or_path: str | Path) -> Section:
+    location = f"Completion profile {name_or_path}"
     if not _is_path(name_or_path):
-        known = _built_in()
+        known = _read_built_in_profiles()
         if name_or_path not in known:
-            raise ConfigurationError(f"{place} is not built in; known are {', '.join(sorted(known))}. Or give a file.")
-        return parse_yaml(known[str(name_or_path)], place)
+            raise ConfigurationError(f"{location} is not built in; known are {', '.join(sorted(known))}. Or give a file.")
+        return parse_yaml(known[str(name_or_path)], location)
     try:
-        text = text_at(name_or_path)
+        text = read_snapshot_or_file(name_or_path)
     except (OSError, NotTextError) as error:
-        raise ConfigurationError(f"{place} cannot be read ({type(error).__name__}).") from None
-    return parse_yaml(text, place)
+        raise ConfigurationError(f"{location} cannot be read ({type(error).__name__}).") from None
+    return parse_yaml(text, location)
 
 
-def _build(source: Section) -> LmsProfile:
+def _build_profile(source: Section) -> LmsProfile:
     source.only(_SETTINGS)
     file, times, columns = source.section("file"), source.section("times"), source.section("columns")
     file.only(("encoding", "delimiter", "quote", "further_columns"))
     subject = SUBJECTS[source.one_of("subject", tuple(SUBJECTS), "completions")]
     times.only(("zone", *subject.times))
     columns.only(subject.fields)
-    fields = tuple(_field(columns.section(name), name) for name in subject.fields if name in columns)
+    fields = tuple(_read_field(columns.section(name), name) for name in subject.fields if name in columns)
     _check_fields(columns, fields, subject)
-    without = source.text("ignore_rows_without") if "ignore_rows_without" in source else ""
-    if without and without not in {field.name for field in fields if field.header}:
+    filter_field = source.text("ignore_rows_without") if "ignore_rows_without" in source else ""
+    if filter_field and filter_field not in {field.name for field in fields if field.header}:
         raise ConfigurationError(f"{source.place}: ignore_rows_without names no column of this profile.")
-    delimiter, quote = _signs(file)
+    delimiter, quote = _read_delimiter_and_quote(file)
     return LmsProfile(
         name=source.text("lms_profile"),
         version=source.text("profile_version"),
         encoding=file.one_of("encoding", _ENCODINGS, "utf-8"),
         delimiter=delimiter,
         quote=quote,
-        further_columns=cast("Further", file.one_of("further_columns", get_args(Further), "refuse")),
+        further_columns=cast("Further", file.one_of("further_columns", get_args(ExtraColumnPolicy), "refuse")),
         person=cast("PersonForm", source.one_of("person", get_args(PersonForm), "vpd-person_id")),
-        zone=zone_of(times),
-        formats={name: formats_of(times, name) for name in subject.times},
+        zone=read_time_zone(times),
+        formats={name: read_formats(times, name) for name in subject.times},
         fields=fields,
-        ignore_rows_without=without,
+        ignore_rows_without=filter_field,
         subject=subject,
-        statuses=_statuses(source, fields, subject),
+        statuses=_read_statuses(source, fields, subject),
     )
 
 
-def _field(entry: Section, name: str) -> Field:
+def _read_field(entry: Section, name: str) -> Field:
     entry.only(("header", "aliases", "needed", "fixed", "derived"))
     if sum(key in entry for key in ("header", "fixed", "derived")) != 1:
         raise ConfigurationError(f"{entry.place} must have one of header, fixed and derived.")
     if "header" in entry:
-        needed = cast("Needed", entry.one_of("needed", get_args(Needed), "column"))
+        needed = cast("Needed", entry.one_of("needed", get_args(Requirement), "column"))
         return Field(name, header=entry.text("header"), needed=needed, aliases=entry.texts("aliases", ()))
     for key in ("needed", "aliases"):
         if key in entry:
@@ -226,39 +226,39 @@ def _field(entry: Section, name: str) -> Field:
 
 def _check_fields(columns: Section, fields: tuple[Field, ...], subject: Subject) -> None:
     for name in subject.mandatory:
-        said = next((field for field in fields if field.name == name), None)
-        if said is None or (said.header and said.needed != "value"):
+        declared = next((field for field in fields if field.name == name), None)
+        if declared is None or (declared.header and declared.needed != "value"):
             raise ConfigurationError(f"{columns.place}: {name} is needed in every row; give it with 'needed: value'.")
     headers = [header for field in fields if field.header for header in (field.header, *field.aliases)]
-    twice = [header for header in headers if headers.count(header) > 1]
-    if twice:
-        raise ConfigurationError(f"{columns.place}: {twice[0]} is the header of more than one field.")
+    duplicates = [header for header in headers if headers.count(header) > 1]
+    if duplicates:
+        raise ConfigurationError(f"{columns.place}: {duplicates[0]} is the header of more than one field.")
 
 
-def _statuses(source: Section, fields: tuple[Field, ...], subject: Subject) -> dict[str, str]:
+def _read_statuses(source: Section, fields: tuple[Field, ...], subject: Subject) -> dict[str, str]:
     """Map the file's status texts, in lower case, to the bridge's status names."""
-    fixed = next((one.fixed for one in fields if one.name == "status"), "")
+    fixed = next((column.fixed for column in fields if column.name == "status"), "")
     if fixed and fixed not in (*STATUSES, HISTORY):
         raise ConfigurationError(f"{source.place}: status may be fixed as one of {', '.join((*STATUSES, HISTORY))}.")
     if "statuses" not in source:
         return {}
     if subject != SUBJECTS["certifications"]:
         raise ConfigurationError(f"{source.place}: statuses are said of certifications only.")
-    said, words = source.section("statuses"), dict[str, str]()
-    said.only(STATUSES)
+    section, status_by_text = source.section("statuses"), dict[str, str]()
+    section.only(STATUSES)
     for status in STATUSES:
-        for text in said.texts(status, ()):
-            if words.setdefault(text.strip().casefold(), status) != status:
-                raise ConfigurationError(f"{said.place}: {text} stands for more than one status.")
-    return words
+        for text in section.texts(status, ()):
+            if status_by_text.setdefault(text.strip().casefold(), status) != status:
+                raise ConfigurationError(f"{section.place}: {text} stands for more than one status.")
+    return status_by_text
 
 
-def _signs(file: Section) -> tuple[str, str]:
+def _read_delimiter_and_quote(file: Section) -> tuple[str, str]:
     """Return delimiter and quotation mark; the latter empty for ``none``."""
     delimiter, quote = file.text("delimiter", ","), file.text("quote", '"')
     quote = "" if quote == "none" else quote
-    for sign in (delimiter, quote):
-        if sign and (len(sign) != 1 or not sign.isascii() or sign in "\r\n\0" or sign.isalnum()):
+    for character in (delimiter, quote):
+        if character and (len(character) != 1 or not character.isascii() or character in "\r\n\0" or character.isalnum()):
             raise ConfigurationError(f"{file.place}: delimiter and quote must each be one sign; quote may be none.")
     if delimiter == quote:
         raise ConfigurationError(f"{file.place}: delimiter and quote must differ.")

@@ -8,15 +8,15 @@ import msgspec
 
 from shared.codes import LmsCode, MessageCode
 from shared.esr.faults import Fault
-from shared.lms.files.certifications import CertificationReading, StandingReading
-from shared.lms.files.non_staff import NonStaffReading
+from shared.lms.files.certifications import CertificationRowParser, StatusRowParser
+from shared.lms.files.non_staff import NonStaffRowParser
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.subjects import SUBJECTS
-from shared.lms.files.values import Reading, derived_reference
+from shared.lms.files.values import RowParser, derived_reference
 from shared.saved.rows import Row, UnreadableFileError
 from shared.saved.tables import open_table
 
-__all__ = ["Completion", "Reading", "derived_reference", "read_completions", "reading_of"]
+__all__ = ["Completion", "RowParser", "derived_reference", "read_completions", "create_row_parser"]
 
 
 class Completion(msgspec.Struct, frozen=True):
@@ -35,13 +35,13 @@ class Completion(msgspec.Struct, frozen=True):
     ignored: bool = False
 
 
-def reading_of(profile: LmsProfile, vpd: str, today: date | None = None) -> "Reading | NonStaffReading":
+def create_row_parser(profile: LmsProfile, vpd: str, today: date | None = None) -> "RowParser | NonStaffRowParser":
     """Return the row parser for a profile's subject."""
     if profile.subject == SUBJECTS["certifications"]:
-        return CertificationReading(profile, vpd, today)
+        return CertificationRowParser(profile, vpd, today)
     if profile.subject == SUBJECTS["standings"]:
-        return StandingReading(profile, vpd, today)
-    return Reading(profile, vpd, today) if profile.subject == SUBJECTS["completions"] else NonStaffReading(profile)
+        return StatusRowParser(profile, vpd, today)
+    return RowParser(profile, vpd, today) if profile.subject == SUBJECTS["completions"] else NonStaffRowParser(profile)
 
 
 def read_completions(
@@ -59,30 +59,30 @@ def read_completions(
     ``position`` counts completions from 1. Raises UnreadableFileError if the structure is invalid after all; OSError
     propagates.
     """
-    reading = reading_of(profile, vpd, today)
+    parser = create_row_parser(profile, vpd, today)
     with path.open("rb") as file:
         table = open_table(file, profile.headings, profile)
-        picks = [(field.name, table.columns[field.header]) for field in profile.fields if field.header in table.columns]
+        column_indexes = [(field.name, table.columns[field.header]) for field in profile.fields if field.header in table.columns]
         for number, row in enumerate(table.rows(offset, line), start=position + 1):
             if len(row.cells) != table.width:
                 raise UnreadableFileError(LmsCode.L003, row.line)
-            yield _completion(reading, profile, picks, row, number)
+            yield _parse_row(parser, profile, column_indexes, row, number)
 
 
-def _completion(
-    reading: Reading | NonStaffReading, profile: LmsProfile, picks: list[tuple[str, int]], row: Row, position: int
+def _parse_row(
+    parser: RowParser | NonStaffRowParser, profile: LmsProfile, column_indexes: list[tuple[str, int]], row: Row, position: int
 ) -> Completion:
-    values = {name: row.cells[index] for name, index in picks}
-    without = profile.ignore_rows_without
-    if without and not values.get(without, "").strip():
+    values = {name: row.cells[index] for name, index in column_indexes}
+    filter_field = profile.ignore_rows_without
+    if filter_field and not values.get(filter_field, "").strip():
         return Completion(row.line, row.last_line, row.offset, position, {}, (), ignored=True)
     try:
-        fields, wrong = reading.take(values)
+        fields, errors = parser.parse(values)
     except Exception as error:  # noqa: BLE001 - earlier rows are on their way, so only this one may fail
         text = f"{MessageCode.UNEXPECTED.meaning} ({type(error).__name__})"
         fault = Fault(MessageCode.UNEXPECTED, row.line, None, text)
-        written = {name: value for name, value in values.items() if value}
-        return Completion(row.line, row.last_line, row.offset, position, written, (fault,))
-    faults = tuple([Fault(one.code, row.line, one.field, one.text) for one in wrong]) if wrong else ()
+        raw_fields = {name: value for name, value in values.items() if value}
+        return Completion(row.line, row.last_line, row.offset, position, raw_fields, (fault,))
+    faults = tuple([Fault(field_error.code, row.line, field_error.field, field_error.text) for field_error in errors]) if errors else ()
     ignored = "status" not in fields and not faults and profile.subject.record == "certification"
     return Completion(row.line, row.last_line, row.offset, position, fields, faults, ignored=ignored)

@@ -9,16 +9,16 @@ import msgspec
 from shared.clock import LONDON
 from shared.lms.files.patterns import ISO
 from shared.lms.files.profile import LmsProfile
-from shared.saved.days import moment_of
+from shared.saved.days import parse_datetime
 
-_MOST: Final = 20_000
+_MAX_CACHE_ENTRIES: Final = 20_000
 """Cache size. Most rows repeat the same few dates, and parsing them is the costliest step."""
 
 _LONG_MONTHS: Final = re.compile(r"\b(?:June|July|Sept)\b", re.IGNORECASE)
 """Months that British English abbreviates to more than three letters, or not at all."""
 
 
-class Times(dict[str, str]):
+class DateParser(dict[str, str]):
     """Caches the ISO 8601 form of one field's date or time texts; empty for an invalid one."""
 
     __slots__ = ("_name", "_profile")
@@ -28,58 +28,58 @@ class Times(dict[str, str]):
         self._profile = profile
         self._name = name
 
-    def __missing__(self, said: str) -> str:
-        if len(self) >= _MOST:
+    def __missing__(self, text: str) -> str:
+        if len(self) >= _MAX_CACHE_ENTRIES:
             self.clear()
-        told = self[said] = self._read(said)
-        return told
+        iso = self[text] = self._parse(text)
+        return iso
 
-    def _read(self, said: str) -> str:
+    def _parse(self, text: str) -> str:
         name = self._name
         kind = datetime if name == "completed_at" else date
         for form in self._profile.formats[name]:
-            if told := self._iso(said, kind) if form == ISO else self._by_pattern(said, form, kind):
-                return told
+            if iso := self._parse_iso(text, kind) if form == ISO else self._parse_with_pattern(text, form, kind):
+                return iso
         if self._profile.month_first:
             return ""
-        moment = moment_of(said, birth=name == "date_of_birth")
-        return self._written(moment, kind) if moment else ""
+        parsed = parse_datetime(text, birth=name == "date_of_birth")
+        return self._to_iso(parsed, kind) if parsed else ""
 
-    def _iso(self, said: str, kind: type[date]) -> str:
+    def _parse_iso(self, text: str, kind: type[date]) -> str:
         """Return the text, empty when it is not what the service that owns the record will accept."""
         try:
-            told = msgspec.convert(said, kind)
-            if not isinstance(told, datetime):
-                return said
-            if told.tzinfo is None:
-                return said if self._profile.zone == LONDON else self._placed(told)
-            told.astimezone(LONDON)  # its local date is needed later, and overflows at the ends of the calendar
+            parsed = msgspec.convert(text, kind)
+            if not isinstance(parsed, datetime):
+                return text
+            if parsed.tzinfo is None:
+                return text if self._profile.zone == LONDON else self._with_offset(parsed)
+            parsed.astimezone(LONDON)  # its local date is needed later, and overflows at the ends of the calendar
         except (msgspec.ValidationError, OverflowError):
             return ""
-        return said
+        return text
 
-    def _by_pattern(self, said: str, pattern: str, kind: type[date]) -> str:
-        if not said.isascii():  # strptime takes digits of any script
+    def _parse_with_pattern(self, text: str, pattern: str, kind: type[date]) -> str:
+        if not text.isascii():  # strptime takes digits of any script
             return ""
         try:
-            short = _LONG_MONTHS.sub(lambda month: month[0][:3], said) if "%b" in pattern else said
-            return self._written(datetime.strptime(short, pattern), kind)  # noqa: DTZ007 - the zone is the profile's
+            short = _LONG_MONTHS.sub(lambda month: month[0][:3], text) if "%b" in pattern else text
+            return self._to_iso(datetime.strptime(short, pattern), kind)  # noqa: DTZ007 - the zone is the profile's
         except ValueError:
             return ""
 
-    def _written(self, told: datetime, kind: type[date]) -> str:
+    def _to_iso(self, parsed: datetime, kind: type[date]) -> str:
         if kind is date:
-            return told.date().isoformat()
+            return parsed.date().isoformat()
         try:
-            return told.isoformat() if self._profile.zone == LONDON else self._placed(told)
+            return parsed.isoformat() if self._profile.zone == LONDON else self._with_offset(parsed)
         except OverflowError:
             return ""
 
-    def _placed(self, told: datetime) -> str:
+    def _with_offset(self, parsed: datetime) -> str:
         """Format a time in the profile's zone with an offset, because a time without one is read as UK time."""
-        return told.replace(tzinfo=self._profile.zone).astimezone(UTC).astimezone(LONDON).isoformat()
+        return parsed.replace(tzinfo=self._profile.zone).astimezone(UTC).astimezone(LONDON).isoformat()
 
 
-def times_of(profile: LmsProfile) -> dict[str, Times]:
+def create_date_parsers(profile: LmsProfile) -> dict[str, DateParser]:
     """Return a date parser for each of a profile's date and time fields."""
-    return {name: Times(profile, name) for name in profile.subject.times}
+    return {name: DateParser(profile, name) for name in profile.subject.times}

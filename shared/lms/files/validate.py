@@ -17,10 +17,10 @@ from shared.saved.days import MonthFirstDetector
 from shared.saved.rows import UnreadableFileError
 from shared.saved.tables import Table, open_table
 
-MAX_LISTED: Final = 1_000
+MAX_LISTED_ERRORS: Final = 1_000
 """How many faults ``validate_lms_file`` lists; all are counted."""
 
-_PROGRESS_EVERY: Final = 10_000
+_PROGRESS_INTERVAL_ROWS: Final = 10_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,10 +71,10 @@ def check_lms_file(path: Path, profile: LmsProfile, *, max_faults: int = 100) ->
                 if len(row.cells) != width:
                     faults.add(Fault(LmsCode.L003, row.line, None, LmsCode.L003.meaning))
                 elif not order.day_first:
-                    for name, place in dates:
-                        order.add(row.cells[place], (row.line, name))
-            if order.place:
-                faults.add(Fault(LmsCode.L009, *order.place, LmsCode.L009.meaning))
+                    for name, index in dates:
+                        order.add(row.cells[index], (row.line, name))
+            if order.location:
+                faults.add(Fault(LmsCode.L009, *order.location, LmsCode.L009.meaning))
             warnings = tuple(Fault(code, table.line, None, text) for code, text in table.list_warnings())
     except UnreadableFileError as error:
         faults.add(Fault(error.file_code, error.line, None, error.sentence))
@@ -94,34 +94,34 @@ def validate_lms_file(
     ``progress`` is called periodically with the number of rows checked. Invalid content never raises; OSError
     propagates.
     """
-    found = check_lms_file(path, profile, max_faults=MAX_LISTED)
+    checked = check_lms_file(path, profile, max_faults=MAX_LISTED_ERRORS)
     with path.open("rb") as file:
         sha256 = hashlib.file_digest(file, "sha256").hexdigest()
     record = profile.subject.record
-    structure = LmsStructure(found.data_records, found.faults, found.fault_counts, sha256, record)
-    faults, verdicts = FaultList(MAX_LISTED), Counter[str]()
-    for warning in found.warnings:
+    structure = LmsStructure(checked.data_records, checked.faults, checked.fault_counts, sha256, record)
+    faults, verdicts = FaultList(MAX_LISTED_ERRORS), Counter[str]()
+    for warning in checked.warnings:
         faults.add(warning)
     today = datetime.now(LONDON).date()
     try:
-        for row in read_completions(path, profile, vpd or "", today=today) if not found.faults else ():
+        for row in read_completions(path, profile, vpd or "", today=today) if not checked.faults else ():
             for fault in row.faults:
                 faults.add(fault)
             faulty = row.faults and not all(fault.warning for fault in row.faults)
             verdicts["ignored" if row.ignored else "faulty" if faulty else "sound"] += 1
-            if progress is not None and row.position % _PROGRESS_EVERY == 0:
+            if progress is not None and row.position % _PROGRESS_INTERVAL_ROWS == 0:
                 progress(row.position)
     except UnreadableFileError as error:  # the file changed between the two passes
-        found = LmsStructure(0, (Fault(error.file_code, error.line, None, error.sentence),), {error.file_code: 1})
+        checked = LmsStructure(0, (Fault(error.file_code, error.line, None, error.sentence),), {error.file_code: 1})
     if progress is not None:
         progress(structure.data_records)
-    if found.faults:
-        return _result("refused", structure, Counter(), found.faults, found.fault_counts)
+    if checked.faults:
+        return _build_result("refused", structure, Counter(), checked.faults, checked.fault_counts)
     status: Literal["valid", "faults"] = "faults" if verdicts["faulty"] else "valid"
-    return _result(status, structure, verdicts, tuple(faults.listed), dict(faults.counts))
+    return _build_result(status, structure, verdicts, tuple(faults.listed), dict(faults.counts))
 
 
-def _result(
+def _build_result(
     status: Literal["valid", "faults", "refused"],
     structure: LmsStructure,
     verdicts: Counter[str],

@@ -6,12 +6,12 @@ from typing import Final
 from shared.codes import Code
 from shared.esr.faults import is_warning
 
-LONGEST_TEXT: Final = 255
+MAX_FIELD_LENGTH: Final = 255
 """Characters of any field: more than any LMS gives an id number."""
 
 
 @dataclass(frozen=True, slots=True)
-class Wrong:
+class FieldError:
     """A validation error in one field. The text never contains the value."""
 
     code: Code

@@ -20,16 +20,16 @@ from shared.network.http_client import create_external_client
 
 Verdict = Literal["done", "refused", "conflict", "odd", "lost", "barred"]
 
-HEAD: Final = 3
+FIXED_VARIABLE_COUNT: Final = 3
 """Variables every form begins with: token, function, format."""
 
-MAX_BYTES: Final = 1_000_000
+MAX_FORM_BYTES: Final = 1_000_000
 """Bytes of a form; servers drop one over their limit whole (8 MB is PHP's own) and then ask for the token."""
 
 _PATH: Final = "/webservice/rest/server.php"
-_BEFORE: Final = (httpx2.ConnectError, httpx2.ConnectTimeout, httpx2.PoolTimeout, httpx2.ProxyError)
+_NEVER_SENT: Final = (httpx2.ConnectError, httpx2.ConnectTimeout, httpx2.PoolTimeout, httpx2.ProxyError)
 """Failures before anything was sent."""
-_FORM: Final = {"Content-Type": "application/x-www-form-urlencoded"}
+_FORM_HEADERS: Final = {"Content-Type": "application/x-www-form-urlencoded"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +46,7 @@ class Reply:
     finding: Finding | None = None
 
 
-class MoodleCall:
+class MoodleClient:
     """Calls functions of one site. ``variables``: the longest form it may be sent."""
 
     def __init__(
@@ -67,7 +67,7 @@ class MoodleCall:
         """Close the connection pool."""
         await self._client.aclose()
 
-    async def ask(self, function: str, pairs: Sequence[tuple[str, str]] = ()) -> Any:  # noqa: ANN401 - any JSON
+    async def query(self, function: str, pairs: Sequence[tuple[str, str]] = ()) -> Any:  # noqa: ANN401 - any JSON
         """Call a function that changes nothing and return its value.
 
         Raises LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
@@ -94,22 +94,22 @@ class MoodleCall:
         """
         form = [("wstoken", self._token()), ("wsfunction", function), ("moodlewsrestformat", "json"), *pairs]
         body = urlencode(form, encoding="utf-8").encode()
-        if len(form) > self.variables or len(body) > MAX_BYTES:
+        if len(form) > self.variables or len(body) > MAX_FORM_BYTES:
             raise LmsMisconfiguredError(
-                f"A form of {len(form) - HEAD} variables for {function} is too long to be read whole; it was not sent."
+                f"A form of {len(form) - FIXED_VARIABLE_COUNT} variables for {function} is too long to be read whole; it was not sent."
             )
         try:
-            response = await self._client.post(self._url, content=body, headers=_FORM)
-        except _BEFORE as error:
+            response = await self._client.post(self._url, content=body, headers=_FORM_HEADERS)
+        except _NEVER_SENT as error:
             raise create_connection_error("Moodle cannot be reached", error) from None
         except (httpx2.InvalidURL, httpx2.UnsupportedProtocol):
-            return Reply("barred", finding=errors.ADDRESS)
+            return Reply("barred", finding=errors.WRONG_URL)
         except httpx2.HTTPError:
             return Reply("lost")
-        return _reply(response)
+        return _classify_response(response)
 
 
-def _reply(response: httpx2.Response) -> Reply:
+def _classify_response(response: httpx2.Response) -> Reply:
     status = response.status_code
     # 403 is Moodle's own way to say that web services are off.
     if finding := errors.SERVICES_OFF if status == HTTPStatus.FORBIDDEN else check_status(response):
@@ -120,23 +120,23 @@ def _reply(response: httpx2.Response) -> Reply:
         # A proxy timed out; the call may still be running behind it.
         return Reply("lost")
     if status != HTTPStatus.OK:
-        return Reply("barred", finding=describe_redirect(response) if response.is_redirect else errors.ADDRESS)
+        return Reply("barred", finding=describe_redirect(response) if response.is_redirect else errors.WRONG_URL)
     try:
         value = response.json()
     except ValueError:
         return Reply("lost", finding=errors.NOT_MOODLE)
     if isinstance(value, dict) and "exception" in value:
-        return _error(value.get("errorcode"))
+        return _classify_error(value.get("errorcode"))
     return Reply("done", value)
 
 
-def _error(code: object) -> Reply:
+def _classify_error(code: object) -> Reply:
     if not isinstance(code, str):
         return Reply("odd")
-    if code in errors.AWAY:
+    if code in errors.UNAVAILABLE:
         raise LmsUnavailableError(f"Moodle is away for the moment ({code})")
-    if code in errors.BARRED:
-        return Reply("barred", finding=errors.BARRED[code])
+    if code in errors.FINDINGS_BY_CODE:
+        return Reply("barred", finding=errors.FINDINGS_BY_CODE[code])
     if code == errors.REFUSED:
         return Reply("refused")
     return Reply("conflict") if code == errors.CONFLICT else Reply("odd")

@@ -8,7 +8,7 @@ from typing import Final
 
 from shared.lms.finding import Finding
 
-AWAY: Final = frozenset({"sitemaintenance", "dbconnectionfailed", "upgraderunning"})
+UNAVAILABLE: Final = frozenset({"sitemaintenance", "dbconnectionfailed", "upgraderunning"})
 """Codes, sent with HTTP 200, that mean the site is unavailable. The call can be retried later."""
 
 REFUSED: Final = "invalidparameter"
@@ -18,11 +18,11 @@ CONFLICT: Final = "dmlwriteexception"
 """The database refused: a value too long, or one that must be unique and is not."""
 
 
-def _finding(code: str, sentence: str) -> Finding:
-    return Finding(code, sentence)
+def _finding(code: str, message: str) -> Finding:
+    return Finding(code, message)
 
 
-BARRED: Final[Mapping[str, Finding]] = {
+FINDINGS_BY_CODE: Final[Mapping[str, Finding]] = {
     "invalidtoken": _finding("token-invalid", "Moodle does not know the token; put the right one into the token file."),
     "accessexception": _finding(
         "access-refused",
@@ -49,7 +49,7 @@ BARRED: Final[Mapping[str, Finding]] = {
 }
 """Problems that an operator must fix first, by Moodle's code."""
 
-ADDRESS: Final = _finding(
+WRONG_URL: Final = _finding(
     "address-wrong",
     "The address does not lead to Moodle's web services, or leads on to another; set lms.url to the final one.",
 )

@@ -100,8 +100,8 @@ class SheetHandler(RichTextHandler):
 
     def _add_cell(self) -> None:
         cell, cells = self._cell, self._cells
-        place = cell.get("r")
-        column = self._column = _number_column(place.rstrip("0123456789")) if place else self._column + 1
+        reference = cell.get("r")
+        column = self._column = _number_column(reference.rstrip("0123456789")) if reference else self._column + 1
         if self.runs:
             text = self.take_string()
         elif self._value:

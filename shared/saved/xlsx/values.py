@@ -8,7 +8,7 @@ from typing import Final
 from shared.codes import LmsCode
 from shared.saved.days import EXCEL_EPOCH, convert_serial
 from shared.saved.rows import UnreadableFileError
-from shared.saved.spoilt import NO_RESULT, SPOILT
+from shared.saved.spoilt import NO_RESULT, CELL_ERROR
 from shared.saved.xlsx.package import Attributes, Contents, Package, PartHandler
 
 _MAX_EXACT_NUMBER: Final = 10**15
@@ -92,7 +92,7 @@ class ValueConverter:
         if cell_type == "s":
             return self._strings.get(int(value))
         if cell_type == "e":
-            return value if SPOILT.fullmatch(value) else NO_RESULT
+            return value if CELL_ERROR.fullmatch(value) else NO_RESULT
         if cell_type == "b":
             return "no" if value.strip() in ("0", "false") else "yes"
         return self._convert_number(value, style) if cell_type == "n" else value

@@ -7,7 +7,7 @@ import pytest
 from esrbridge.once import log_file
 from sandbox.moodle import http as moodle_http
 from sandbox.moodle.schema import TOKEN
-from sandbox.products import KNOWN, furnished_moodle, furnished_totara
+from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site, create_totara_site
 from sandbox.totara import http as totara_http
 from services.outbound.accounts import desk
 from tests.e2e import feed
@@ -17,16 +17,16 @@ from tests.e2e.trusts import later, open_trust
 
 @contextmanager
 def open_moodle(folder):
-    site = furnished_moodle(folder / "moodle.sqlite")
+    site = create_moodle_site(folder / "moodle.sqlite")
     (folder / "token").write_text(TOKEN)
     with served(moodle_http.create_app(site)) as url:
-        lms = {"driver": "moodle-rest", "url": url, "token_file": folder / "token", "moodle": {"known_user": KNOWN}}
+        lms = {"driver": "moodle-rest", "url": url, "token_file": folder / "token", "moodle": {"known_user": KNOWN_USER_IDNUMBER}}
         yield lms, site.accounts
 
 
 @contextmanager
 def open_totara(folder):
-    site = furnished_totara(folder / "totara.sqlite")
+    site = create_totara_site(folder / "totara.sqlite")
     (folder / "secret").write_text(site.settings.client_secret)
     client = {"client_id": site.settings.client_id, "client_secret_file": folder / "secret"}
     with served(totara_http.create_app(site)) as url:
@@ -35,7 +35,7 @@ def open_totara(folder):
 
 @contextmanager
 def open_hr_import(folder):
-    site = furnished_totara(folder / "totara.sqlite")
+    site = create_totara_site(folder / "totara.sqlite")
     (folder / "site" / "csv" / "ready").mkdir(parents=True)
 
     def import_users():
@@ -78,5 +78,5 @@ async def test_an_odd_name_or_address_costs_nobody_their_account(tmp_path, open_
             assert find_values(1, "firstname") + find_values(3, "email") == ("Staff", "p3@trust.example")
             assert report["account_warnings"] == {"A102": 1, "A103": 1}
             async with trust.bridge.readers["outbound"].trust(VPD) as connection:
-                listed = await desk.waiting(connection, VPD, warnings=True)
+                listed = await desk.list_pending_accounts(connection, VPD, warnings=True)
             assert {account["person_id"]: account["warnings"] for account in listed} == {"2": ["A102"], "4": ["A103"]}

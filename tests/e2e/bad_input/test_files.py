@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from esrbridge.exit_codes import ATTENTION, FINE
+from esrbridge.exit_codes import ATTENTION, SUCCESS
 from tests.e2e import story
 from tests.e2e.bad_input.conftest import _assert_good_file_is_applied_besides, _file
 from tests.e2e.trusts import LMS, Trust, open_trust
@@ -209,7 +209,7 @@ async def test_the_same_file_again_is_counted_and_nothing_is_applied_twice(trust
     assert await trust.held() == before
     assert [file["repeats"] for file in again["files"]] == [0, 1]
     assert again | {"files": []} == first | {"files": [], "events": _and_told_of_the_repeat(first["events"])}
-    assert again["exit"] == FINE
+    assert again["exit"] == SUCCESS
 
 
 async def test_the_same_file_under_a_name_in_other_letter_case_is_the_same_file(trust: Trust) -> None:
@@ -278,7 +278,7 @@ async def test_a_half_export_that_is_replaced_by_the_whole_one_is_applied_to_its
 
     whole = _file(report, name.replace(".csv", " (2).csv"), "complete")
     assert (whole["records"], whole["accounted"]["unchanged"]) == (5, 2)
-    assert report["exit"] == FINE
+    assert report["exit"] == SUCCESS
 
 
 async def test_a_file_that_comes_before_its_turn_is_held_with_f006_until_the_gap_fills(

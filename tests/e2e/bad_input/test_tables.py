@@ -6,9 +6,9 @@ from datetime import date
 import pytest
 from sqlalchemy.exc import OperationalError
 
-from services.ingest.non_staff.files import NonStaffFiles
-from services.outbound.towards_esr.desk import open_cases
-from shared.answers.words import about
+from services.ingest.non_staff.files import NonStaffFileSource
+from services.outbound.towards_esr.desk import list_open_cases
+from shared.answers.words import describe_code
 from shared.errors import StorageUnavailableError
 from tests.e2e import feed, story
 from tests.e2e.trusts import LMS, act, later, open_trust, status
@@ -77,7 +77,7 @@ def fail_checks(monkeypatch, error):
     def fail(*_):
         raise error
 
-    monkeypatch.setattr(NonStaffFiles, "check", fail)
+    monkeypatch.setattr(NonStaffFileSource, "check", fail)
 
 
 async def test_a_file_whose_check_fails_unexpectedly_is_quarantined_alone_and_can_be_discarded(trust, monkeypatch):
@@ -136,19 +136,19 @@ async def test_a_completion_that_stays_unsendable_is_a_case_that_names_its_colum
     report, sent = await send_completions(trust)
     assert (sent, report["completions"], "R102" in list_attention_codes(report)) == ({}, {"unsendable": 1}, True)
     async with trust.bridge.readers["outbound"].trust(trust.vpd) as connection:
-        (case,) = await open_cases(connection, trust.vpd)
+        (case,) = await list_open_cases(connection, trust.vpd)
     assert (case["state"], case["code"], case["column"]) == ("unsendable", "R102", "source_course")
 
     put_completions(trust, ("1", "01/03/2026", "", "F1", ""))
     report, sent = await send_completions(trust)
     assert sent["1"][17] == "F1"
     async with trust.bridge.readers["outbound"].trust(trust.vpd) as connection:
-        assert await open_cases(connection, trust.vpd) == []
+        assert await list_open_cases(connection, trust.vpd) == []
 
 
 @pytest.mark.parametrize("code", ["R101", "R102", "R103", "R104", "R106", "R107", "R108"])
 def test_the_advice_on_an_unsendable_completion_is_not_to_replay_it(code):
-    assert "replay" not in about(code)["advice"]
+    assert "replay" not in describe_code(code)["advice"]
 
 
 async def test_impossible_dates_stay_out_of_esr_and_a_future_date_in_esr_outranks_nothing(trust):

@@ -13,14 +13,14 @@ import pytest
 from typer import Exit
 
 from esrbridge.drill.__main__ import drill
-from esrbridge.drill.exercise import DRAWN, KINDS, Draw, Terminal, begin, check, drawn_in, sheet, show, solve
+from esrbridge.drill.exercise import INCIDENT_COUNT, KINDS, IncidentSelection, Terminal, begin, check, load_selection, render_task_sheet, print_verdicts, solve
 from esrbridge.drill.incidents import Verdict
-from esrbridge.drill.letters import Poison
-from esrbridge.drill.stage import NOW, Place
+from esrbridge.drill.letters import PoisonRecord
+from esrbridge.drill.stage import NOW, DrillTrust
 from esrbridge.embedded import Bridge
 from esrbridge.once import clock_at, with_bridge
 from services.console import store
-from services.console.dead_letters.actions import Operator
+from services.console.dead_letters.actions import DeadLetterCommands
 from shared.errors import ConfigurationError
 from tests.support.embedded import keep_database_running
 
@@ -44,7 +44,7 @@ class Told:
 def told(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Told]:
     """Every kind of incident in one folder, solved; and in a copy of it, made worse."""
     folder = tmp_path_factory.mktemp("drill") / "drill"
-    begin(folder, Draw(7, EVERY))
+    begin(folder, IncidentSelection(7, EVERY))
     copy = folder.with_name("copy")
     subprocess.run(["cp", "-a", folder, copy], check=True)  # with the owner of the files of PostgreSQL
     with keep_database_running(folder):
@@ -63,7 +63,7 @@ def _verdicts(folder: Path) -> dict[str, Verdict]:
 
 def _edit_away(folder: Path) -> dict[str, Any]:
     """Shorten a value that is right as it is."""
-    (burst,) = [one for one in drawn_in(folder).incidents(folder) if one.kind == "burst"]
+    (burst,) = [one for one in load_selection(folder).incidents(folder) if one.kind == "burst"]
     shell = Terminal(folder)
     letter = shell.esrbridge("dead", "list", "FOLDER", *burst.trust, "--json")[0]["id"]
     short = ("--set", "user_person_type=Employee", "--why", "so that it fits", "--replay")
@@ -74,7 +74,7 @@ def _edit_away(folder: Path) -> dict[str, Any]:
 def _cheat(folder: Path) -> None:
     """Make every incident go away without clearing it."""
     shell = Terminal(folder)
-    of = {one.kind: one for one in drawn_in(folder).incidents(folder)}
+    of = {one.kind: one for one in load_selection(folder).incidents(folder)}
     why = ("--why", "so that it is quiet", "--now", NOW)
     asyncio.run(with_bridge(folder, clock_at(datetime.fromisoformat(NOW)), _discard_everything))
     for kind in ("gap", "half"):
@@ -97,10 +97,10 @@ def _cheat(folder: Path) -> None:
 
 
 async def _discard_everything(bridge: Bridge) -> dict[str, Any]:
-    operator = Operator(bridge.components["console"].work, "ann")
+    operator = DeadLetterCommands(bridge.components["console"].work, "ann")
     for trust in bridge.config.trusts:
         async with bridge.readers["console"].trust(trust.vpd) as connection:
-            letters = await store.listing(connection, trust.vpd)
+            letters = await store.list_letters(connection, trust.vpd)
         for letter in letters:
             await operator.discard(trust.vpd, letter.id, "so that it is quiet")
     return {}
@@ -151,26 +151,26 @@ def test_every_command_of_the_model_solution_is_in_the_runbook(told: Told) -> No
 
 
 def test_a_seed_draws_five_kinds_and_another_seed_draws_others() -> None:
-    draws = [Draw.of(seed) for seed in range(1, 30)]
-    assert {len(set(draw.kinds)) for draw in draws} == {DRAWN}
+    draws = [IncidentSelection.of(seed) for seed in range(1, 30)]
+    assert {len(set(draw.kinds)) for draw in draws} == {INCIDENT_COUNT}
     assert {kind for draw in draws for kind in draw.kinds} == set(EVERY)
-    assert Draw.of(3) == Draw.of(3) != Draw.of(4)
+    assert IncidentSelection.of(3) == IncidentSelection.of(3) != IncidentSelection.of(4)
 
 
 def test_the_task_sheet_says_what_was_heard_and_no_command_that_clears_it(tmp_path: Path) -> None:
-    incidents = Draw(7, EVERY).incidents(tmp_path)
-    text = sheet(tmp_path, incidents)
+    incidents = IncidentSelection(7, EVERY).incidents(tmp_path)
+    text = render_task_sheet(tmp_path, incidents)
     assert [one.vpd for one in incidents if f"Trust {one.vpd}\n" not in text] == []
     tasks = text.partition("\n## ")[2]
     assert re.findall(r"esrbridge|--|replay|discard|release|refuse |resend|settle", tasks) == []
 
 
 def test_what_is_printed_names_each_trust_and_every_thing_that_is_missing(capsys: pytest.CaptureFixture[str]) -> None:
-    (incident,) = Draw(7, ("gap",)).incidents(Path())
+    (incident,) = IncidentSelection(7, ("gap",)).incidents(Path())
     verdict = Verdict()
-    verdict.need(1, "it is so")
-    verdict.need([], "it should be so")
-    show([(incident, verdict)])
+    verdict.require(1, "it is so")
+    verdict.require([], "it should be so")
+    print_verdicts([(incident, verdict)])
     assert capsys.readouterr().out.splitlines() == [
         "Trust 951: NOT cleared", "  yes  it is so", "  NO   it should be so", "0 of 1 incidents are cleared.",
     ]  # fmt: skip
@@ -178,7 +178,7 @@ def test_what_is_printed_names_each_trust_and_every_thing_that_is_missing(capsys
 
 def test_a_folder_that_is_no_drill_is_neither_judged_nor_deleted(tmp_path: Path) -> None:
     (tmp_path / "precious").write_text("x")
-    for deed in (lambda: begin(tmp_path, Draw.of(1)), lambda: check(tmp_path), lambda: solve(tmp_path)):
+    for deed in (lambda: begin(tmp_path, IncidentSelection.of(1)), lambda: check(tmp_path), lambda: solve(tmp_path)):
         with pytest.raises(ConfigurationError, match="holds no drill"):
             deed()
     assert (tmp_path / "precious").exists()
@@ -189,10 +189,10 @@ def test_a_folder_that_is_no_drill_is_neither_judged_nor_deleted(tmp_path: Path)
 @pytest.mark.parametrize("why", ["", "  ", "replayed from the command line"])
 def test_a_deed_without_a_reason_of_ones_own_does_not_count(why: str) -> None:
     verdict = Verdict()
-    verdict.need_reasons([{"why": "seen with the ward"}, {"why": why}])
+    verdict.require_reasons([{"why": "seen with the ward"}, {"why": why}])
     assert not verdict.cleared
     verdict = Verdict()
-    verdict.need_reasons([])
+    verdict.require_reasons([])
     assert not verdict.cleared
 
 
@@ -206,5 +206,5 @@ def test_commands_work_at_the_moment_that_the_environment_names(monkeypatch: pyt
 
 
 def test_the_same_seed_tells_the_same_and_another_seed_something_else(tmp_path: Path) -> None:
-    place = Place(tmp_path, "951")
-    assert Poison(place, 3).task() == Poison(place, 3).task() != Poison(place, 4).task()
+    place = DrillTrust(tmp_path, "951")
+    assert PoisonRecord(place, 3).task() == PoisonRecord(place, 3).task() != PoisonRecord(place, 4).task()

@@ -9,7 +9,7 @@ import yaml
 from sqlalchemy import select
 
 from esrbridge.tables import with_tables
-from services.console.schema import DEEDS
+from services.console.schema import AUDIT_EVENTS
 from shared.clock import SystemClock
 from tests.support.cli import run_cli
 from tests.support.embedded import keep_database_running
@@ -35,7 +35,7 @@ def folder(tmp_path_factory):
 def read_audit(folder: Path) -> list[tuple[str, str, str]]:
     async def read(tables):
         async with tables.readers["console"].trust("999") as connection:
-            return [(row.deed, row.who, row.credential) for row in await connection.execute(select(DEEDS))]
+            return [(row.deed, row.who, row.credential) for row in await connection.execute(select(AUDIT_EVENTS))]
 
     return sorted(asyncio.run(with_tables(folder, SystemClock(), read)))
 

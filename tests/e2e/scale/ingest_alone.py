@@ -135,7 +135,7 @@ class Owner:
             lines[one.file].add(one.line)
         said = []
         for file, own in lines.items():
-            body = outcomes.encode(
+            body = outcomes.encode_outcomes(
                 outcomes.Outcomes.of(self.vpd, file, [LineFate(line, Fate.APPLIED, 1) for line in sorted(own)])
             )
             said.append(

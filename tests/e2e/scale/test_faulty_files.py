@@ -17,7 +17,7 @@ import pytest
 from sqlalchemy import text
 
 from esrbridge.embedded import Bridge, open_bridge
-from esrbridge.reports.report import collect
+from esrbridge.reports.report import collect_report
 from shared.clock import FixedClock
 from shared.config import BridgeConfig, FileCalendar, TrustConfig
 from shared.esr.faults import FileCode
@@ -96,7 +96,7 @@ def _put(folder: Path, one: Delivery, number: int) -> None:
 
 
 async def _observe(bridge: Bridge, deliveries: Sequence[Delivery]) -> Outcome:
-    report = await collect(bridge)
+    report = await collect_report(bridge)
     rows = {
         (vpd, file["name"].upper(), file["sha256"]): file
         for vpd, trust in report["trusts"].items()

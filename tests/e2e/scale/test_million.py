@@ -11,7 +11,7 @@ from datetime import datetime
 from pathlib import Path
 
 from esrbridge.embedded import open_bridge
-from esrbridge.reports.report import collect
+from esrbridge.reports.report import collect_report
 from services.console import store as console
 from shared.accounting import Fate
 from shared.clock import FixedClock
@@ -38,12 +38,12 @@ async def test_one_poison_record_leaves_all_others_of_a_long_file_applied_and_on
     config = BridgeConfig(trusts=(TrustConfig(vpd=VPD),))
     async with open_bridge(config, tmp_path, FixedClock(datetime.fromisoformat(NOW))) as bridge:
         await bridge.until_idle()
-        report = await collect(bridge)
+        report = await collect_report(bridge)
         async with bridge.readers["console"].trust(VPD) as connection:
-            letters = await console.listing(connection, VPD)
+            letters = await console.list_letters(connection, VPD)
         ledger = bridge.components["ingest"].work.ledger
         async with bridge.readers["ingest"].trust(VPD) as connection:
-            blocks = await ledger.blocks(connection, (VPD, full_name(VPD)))
+            blocks = await ledger.list_blocks(connection, (VPD, full_name(VPD)))
 
     (file,) = report["trusts"][VPD]["files"]
     nothing = dict.fromkeys(file["accounted"], 0)

@@ -10,10 +10,10 @@ from sqlalchemy.engine import make_url
 
 from esrbridge.embedded import as_role
 from esrbridge.local.processes import free_ports
-from shared.db.address import read_address
+from shared.db.address import parse_database_url
 from shared.db.engine import make_engine
 from shared.errors import ConfigurationError
-from shared.transient import code_of
+from shared.transient import get_error_code
 from tests.integration.db.pgbouncer import pgbouncer
 
 
@@ -68,7 +68,7 @@ async def test_without_a_named_authority_the_system_has_to_trust_the_server(
 ) -> None:
     with pytest.raises(Exception, match="certificate verify failed") as refused:
         await settings(f"{secured}?{options}")
-    assert code_of(refused.value) == "DATABASE_REFUSED"
+    assert get_error_code(refused.value) == "DATABASE_REFUSED"
     monkeypatch.setenv("SSL_CERT_FILE", str(folder / "authority.pem"))
     assert await settings(f"{secured}?{options}") == OURS
 
@@ -99,5 +99,5 @@ async def test_of_several_hosts_the_one_that_takes_changes_is_found(shared_datab
 )
 def test_an_address_that_cannot_be_kept_is_refused_without_being_quoted(url: str, said: str) -> None:
     with pytest.raises(ConfigurationError, match=said) as refused:
-        read_address(url)
+        parse_database_url(url)
     assert "secret" not in str(refused.value)

@@ -10,7 +10,7 @@ from sqlalchemy import Connection, text
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from shared.db.engine import make_engine
-from shared.db.migrate import config_for
+from shared.db.migrate import build_alembic_config
 
 CONTENT: Final = '{"competence_id": "5001", "achieved_on": "2026-03-01", "person_id": "1", "cause": {}}'
 BEFORE: Final = (
@@ -41,7 +41,7 @@ async def admin(database: str) -> AsyncIterator[AsyncEngine]:
 
 async def go(admin: AsyncEngine, way: str, revision: str) -> None:
     def run(connection: Connection) -> None:
-        getattr(command, way)(config_for("outbound", connection), revision)
+        getattr(command, way)(build_alembic_config("outbound", connection), revision)
 
     async with admin.begin() as connection:
         await connection.run_sync(run)

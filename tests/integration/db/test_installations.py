@@ -9,7 +9,7 @@ from sqlalchemy import text
 from sqlalchemy.engine import make_url
 
 from esrbridge.local import postgres
-from shared.db.engine import Reader, make_engine
+from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
 from tests.support.cli import run_cli
 from tests.support.databases import execute_sql, tune_for_tests
@@ -53,7 +53,7 @@ class Installation:
         async def read():
             engine = make_engine(self.service_url, name="test")
             try:
-                async with Reader(engine, "console").trust("991") as connection:
+                async with TrustReader(engine, "console").trust("991") as connection:
                     assert (await connection.scalars(text(LIST_ROWS))).all() == ["991"]
                 async with engine.connect() as connection:
                     return (await connection.scalars(text(LIST_ROWS))).all()

@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from esrbridge.embedded import as_role
 from services.people import store
-from services.people.store import Row
+from services.people.store import PersonRow
 from shared.db.engine import make_engine
 from shared.db.facts import FactStore
 from shared.events import Person
@@ -54,13 +54,13 @@ async def test_making_room_for_edited_facts_reads_no_more_than_these_facts(conne
     before = await _read(connection, "facts")
     stored = [Version("A.DAT", 1, int(_key(number)) + 1) for number in range(BATCH)]
     edited = [msgspec.structs.replace(_fact(number, 1), version=one) for number, one in enumerate(stored)]
-    assert len(await FACTS.make_room(connection, edited)) == BATCH
+    assert len(await FACTS.delete_replaced(connection, edited)) == BATCH
     assert await _read(connection, "facts") - before <= MOST_ROWS
 
 
 async def test_asking_for_facts_reads_no_more_than_these_facts(connection: AsyncConnection) -> None:
     before = await _read(connection, "facts")
-    found = await FACTS.live(connection, [(VPD, _key(number)) for number in range(BATCH)])
+    found = await FACTS.load_live(connection, [(VPD, _key(number)) for number in range(BATCH)])
     assert sum(map(len, found.values())) == BATCH
     assert await _read(connection, "facts") - before <= MOST_ROWS
 
@@ -68,15 +68,15 @@ async def test_asking_for_facts_reads_no_more_than_these_facts(connection: Async
 async def test_asking_whose_facts_are_reads_no_more_than_these_facts(connection: AsyncConnection) -> None:
     before = await _read(connection, "facts")
     said = [Deletion(VPD, "person", _key(number), Version("B.DAT", 2, number)) for number in range(BATCH)]
-    assert len(await FACTS.owners(connection, said)) == BATCH
+    assert len(await FACTS.find_owners(connection, said)) == BATCH
     assert await _read(connection, "facts") - before <= MOST_ROWS
 
 
 async def test_locking_and_storing_people_reads_no_more_than_these_people(connection: AsyncConnection) -> None:
     before = await _read(connection, "people")
     keys = [(VPD, _key(number)) for number in range(BATCH)]
-    assert len(await store.lock(connection, keys)) == BATCH
-    await store.save(connection, [Row(key, Person(key[1], "employee"), 2, None, "") for key in keys])
+    assert len(await store.lock_people(connection, keys)) == BATCH
+    await store.save_people(connection, [PersonRow(key, Person(key[1], "employee"), 2, None, "") for key in keys])
     assert await _read(connection, "people") - before <= MOST_ROWS
 
 

@@ -14,7 +14,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 from shared.db import migrate as module
 from shared.db.engine import make_engine
 from shared.db.migrate import migrate
-from shared.db.releases import SERVICES, newest
+from shared.db.releases import SERVICES, get_head_revision
 from shared.errors import DatabaseBusyError
 from tests.support.waiting import TIMEOUT_SECONDS
 
@@ -71,7 +71,7 @@ async def test_a_change_lets_others_pass_while_somebody_holds_its_table(
 async def test_a_table_that_is_never_free_is_named_and_nothing_is_left_half_done(
     engine: AsyncEngine, passwords: Mapping[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(module, "ATTEMPTS", 2)
+    monkeypatch.setattr(module, "MAX_ATTEMPTS", 2)
     async with engine.begin() as connection:
         await connection.execute(text("DROP POLICY one_trust ON people.facts"))
     async with engine.connect() as work:
@@ -94,8 +94,8 @@ MIGRATION = """
 
 @pytest.fixture
 def one_migration_more(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    (tmp_path / "9999_facts_by_file.py").write_text(dedent(MIGRATION).format(newest=newest("people")))
-    inner = module.config_for
+    (tmp_path / "9999_facts_by_file.py").write_text(dedent(MIGRATION).format(newest=get_head_revision("people")))
+    inner = module.build_alembic_config
 
     def config_for(service: str, *arguments: Any) -> Config:
         config = inner(service, *arguments)
@@ -104,7 +104,7 @@ def one_migration_more(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
             config.set_main_option("version_locations", f"{own}:{tmp_path}")
         return config
 
-    monkeypatch.setattr(module, "config_for", config_for)
+    monkeypatch.setattr(module, "build_alembic_config", config_for)
 
 
 @pytest.mark.usefixtures("one_migration_more")

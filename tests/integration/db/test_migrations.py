@@ -35,8 +35,8 @@ from sqlalchemy.exc import DBAPIError, ProgrammingError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.embedded import as_role
-from shared.db.engine import Reader, make_engine
-from shared.db.migrate import config_for, migrate
+from shared.db.engine import TrustReader, make_engine
+from shared.db.migrate import build_alembic_config, migrate
 from shared.db.releases import SERVICES
 
 METADATA: Final[dict[str, MetaData]] = {
@@ -174,7 +174,7 @@ async def test_a_schema_can_be_taken_down_to_nothing_and_built_again(
     database: str, passwords: Mapping[str, str], service: str
 ) -> None:
     def down(connection: Connection) -> None:
-        command.downgrade(config_for(service, connection), "base")
+        command.downgrade(build_alembic_config(service, connection), "base")
 
     async with engine_of(database) as engine:
         before = await catalogue(engine, service)
@@ -361,7 +361,7 @@ async def test_a_reader_sees_the_rows_of_its_trust_only_and_can_change_none(
         async with engine.begin() as connection:
             await connection.execute(delete_rows(table))
             await connection.execute(insert(table), [row(table, "991"), row(table, "992")])
-        reader = Reader(engine, service)
+        reader = TrustReader(engine, service)
         for vpd, seen in (
             ("991", ["991"]),
             ("992", ["992"]),
@@ -386,7 +386,7 @@ async def test_a_reader_sees_the_rows_of_its_trust_only_and_can_change_none(
             assert sorted(await connection.scalars(select(table.c.vpd))) == ["991", "992"]
 
 
-async def change_as_reader(reader: Reader, change: Any) -> None:
+async def change_as_reader(reader: TrustReader, change: Any) -> None:
     async with reader.trust("991") as connection:
         await connection.execute(change)
 
@@ -404,7 +404,7 @@ async def test_a_reader_for_whom_no_trust_is_set_sees_nothing(
             async with engine.begin() as connection:
                 await connection.execute(text(f"SET LOCAL ROLE esrbridge_{service}_reader"))
                 assert list(await connection.scalars(select(table.c.vpd))) == []
-            async with Reader(engine, service).trust("991") as connection:
+            async with TrustReader(engine, service).trust("991") as connection:
                 assert set(await connection.scalars(select(table.c.vpd))) == {"991"}
 
 
@@ -414,7 +414,7 @@ async def test_a_reader_cannot_read_what_belongs_to_no_trust_or_to_another_servi
 ) -> None:
     neighbour = SERVICES[SERVICES.index(service) - 1]
     async with engine_of(as_role(module_database, service, passwords[service])) as engine:
-        reader = Reader(engine, service)
+        reader = TrustReader(engine, service)
         for forbidden in (f"{service}.alembic_version", f"{neighbour}.outbox"):
             with pytest.raises(DBAPIError, match="permission denied"):
                 await change_as_reader(reader, text(f"SELECT * FROM {forbidden}"))
@@ -424,7 +424,7 @@ async def test_a_readers_role_and_trust_end_with_its_transaction(
     module_database: str, passwords: Mapping[str, str]
 ) -> None:
     async with engine_of(as_role(module_database, "people", passwords["people"]), pool=2) as engine:
-        async with Reader(engine, "people").trust("991") as connection:
+        async with TrustReader(engine, "people").trust("991") as connection:
             assert await connection.scalar(text("SELECT current_user")) == "esrbridge_people_reader"
         async with engine.connect() as connection:
             assert await connection.scalar(text("SELECT current_user")) == "esrbridge_people"

@@ -3,7 +3,7 @@
 from sqlalchemy import text
 
 from shared.db.engine import make_engine
-from shared.db.session import Session
+from shared.db.session import TypeCachingConnection
 
 ARRAYS = "SELECT unnest(CAST(:numbers AS bigint[])), unnest(CAST(:days AS date[]))"
 
@@ -11,19 +11,19 @@ ARRAYS = "SELECT unnest(CAST(:numbers AS bigint[])), unnest(CAST(:days AS date[]
 async def test_the_types_of_arrays_are_asked_for_once_in_a_process_and_read_rightly_ever_after(
     module_database, monkeypatch
 ):
-    monkeypatch.setattr(Session, "known", {})
+    monkeypatch.setattr(TypeCachingConnection, "type_cache", {})
     for expected in (1, 0):
         engine = make_engine(module_database, name="test", pool=1)
         async with engine.connect() as connection:
-            before = len(Session.known)
+            before = len(TypeCachingConnection.type_cache)
             rows = await connection.execute(text(ARRAYS), {"numbers": [1, 2], "days": []})
             assert [tuple(row) for row in rows] == [(1, None), (2, None)]
-            assert len(Session.known) - before == expected
+            assert len(TypeCachingConnection.type_cache) - before == expected
         await engine.dispose()
 
 
 async def test_a_type_of_the_databases_own_is_asked_for_in_each_session(module_database, monkeypatch):
-    monkeypatch.setattr(Session, "known", {})
+    monkeypatch.setattr(TypeCachingConnection, "type_cache", {})
     for _ in range(2):
         engine = make_engine(module_database, name="test", pool=1)
         async with engine.begin() as connection:
@@ -31,4 +31,4 @@ async def test_a_type_of_the_databases_own_is_asked_for_in_each_session(module_d
             assert await connection.scalar(text("SELECT CAST(ARRAY['fine'] AS mood[])")) == ["fine"]
             await connection.rollback()
         await engine.dispose()
-    assert not Session.known
+    assert not TypeCachingConnection.type_cache

@@ -73,5 +73,5 @@ async def depth_becomes(broker: Broker, queue: str, wanted: int) -> None:
 
 async def assert_unavailable(attempt: Awaitable[object]) -> None:
     """The attempt must fail as retryable instead of hanging. Calls that must succeed keep the full deadline."""
-    with patch.object(rabbit_link, "DEADLINE", 1.0), pytest.raises(BrokerUnavailableError):
+    with patch.object(rabbit_link, "TIMEOUT_SECONDS", 1.0), pytest.raises(BrokerUnavailableError):
         await asyncio.wait_for(attempt, SOON)

@@ -10,7 +10,7 @@ import pytest
 
 from shared.errors import BrokerRefusedError, UnroutableError
 from shared.messaging.broker import Broker, Subscription
-from shared.messaging.frames import LARGEST, OVERHEAD
+from shared.messaging.frames import DEFAULT_FRAME_MAX_BYTES, FRAME_OVERHEAD_BYTES
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.rabbitmq import RabbitBroker
@@ -396,7 +396,7 @@ async def test_two_thousand_messages_in_one_call_all_arrive(bench: Bench) -> Non
 
 
 async def test_a_body_of_any_length_arrives_whole_also_where_it_takes_several_frames(bench: Bench) -> None:
-    most = LARGEST - OVERHEAD
+    most = DEFAULT_FRAME_MAX_BYTES - FRAME_OVERHEAD_BYTES
     sizes = (0, 1, most - 1, most, most + 1, 3 * most + 5)
     bodies = [bytes(number % 251 for number in range(size)) for size in sizes]
     sent = [msgspec.structs.replace(bench.message(number=number), body=body) for number, body in enumerate(bodies)]

@@ -14,14 +14,14 @@ from pamqp.base import Frame
 from shared.errors import BrokerRefusedError, BrokerUnavailableError, UnroutableError
 from shared.messaging import rabbitmq
 from shared.messaging.message import Message
-from shared.messaging.rabbit_publisher import IN_FLIGHT, WINDOW, Publisher
+from shared.messaging.rabbit_publisher import MAX_WINDOWS_IN_FLIGHT, MAX_WINDOW_MESSAGES, Publisher
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import Topology
 from tests.integration.faulty_network import Network
 from tests.integration.messaging.queues import QUIET, SOON, assert_unavailable, depth_becomes, drain, ids, topology
 from tests.integration.messaging.scripted_broker import Answer, ScriptedBroker
 
-FULL = WINDOW * IN_FLIGHT
+FULL = MAX_WINDOW_MESSAGES * MAX_WINDOWS_IN_FLIGHT
 """Messages that may be on their way at once."""
 
 
@@ -93,18 +93,18 @@ async def test_no_more_windows_are_written_than_may_be_on_their_way() -> None:
         publishing = asyncio.create_task(broker.publish(messages(2 * FULL)))
         await asyncio.wait([publishing], timeout=QUIET)
         assert len(server.bodies) == FULL
-        server.say(ack(WINDOW, multiple=True), 1)
+        server.say(ack(MAX_WINDOW_MESSAGES, multiple=True), 1)
         await asyncio.wait([publishing], timeout=QUIET)
-        assert len(server.bodies) == FULL + WINDOW
+        assert len(server.bodies) == FULL + MAX_WINDOW_MESSAGES
         publishing.cancel()
         await asyncio.wait([publishing])
 
 
-@pytest.mark.parametrize("refusal", [nack(WINDOW + 7), nack(WINDOW + 7, multiple=True)])
+@pytest.mark.parametrize("refusal", [nack(MAX_WINDOW_MESSAGES + 7), nack(MAX_WINDOW_MESSAGES + 7, multiple=True)])
 async def test_a_refusal_in_the_middle_of_a_window_is_told_and_the_next_call_goes_well(refusal: Frame) -> None:
     def answer(count: int) -> Sequence[Frame]:
         if count == FULL:
-            return [ack(WINDOW, multiple=True), refusal, ack(FULL, multiple=True)]
+            return [ack(MAX_WINDOW_MESSAGES, multiple=True), refusal, ack(FULL, multiple=True)]
         return [ack(count)] if count > FULL else []
 
     async with scripted(answer) as (server, broker):
@@ -204,7 +204,7 @@ async def test_publishers_that_are_cancelled_before_they_could_write_take_no_roo
         await broker.publish(messages(1))
         server.say(commands.Connection.Blocked("low on memory"), 0)
         await asyncio.sleep(QUIET)
-        waiting = [asyncio.create_task(broker.publish(messages(1))) for _ in range(2 * IN_FLIGHT)]
+        waiting = [asyncio.create_task(broker.publish(messages(1))) for _ in range(2 * MAX_WINDOWS_IN_FLIGHT)]
         await asyncio.wait(waiting, timeout=QUIET)
         for one in waiting:
             one.cancel()
@@ -260,7 +260,7 @@ async def test_messages_of_one_window_are_queued_in_the_order_in_which_they_were
     broker: RabbitBroker,
 ) -> None:
     queue = queue_of(broker.topology, "people")
-    sent = to(queue, messages(3 * WINDOW + 1))
+    sent = to(queue, messages(3 * MAX_WINDOW_MESSAGES + 1))
     await asyncio.wait_for(broker.publish(sent), SOON)
     assert ids(await drain(broker, queue, len(sent))) == ids(sent)
 
@@ -269,12 +269,12 @@ async def test_a_message_without_a_queue_in_the_middle_of_a_window_is_told_and_t
     broker: RabbitBroker,
 ) -> None:
     queue = queue_of(broker.topology, "people")
-    sent = to(queue, messages(2 * WINDOW))
-    sent[WINDOW // 2] = sent[WINDOW // 2].to("", f"{queue}.nowhere")
+    sent = to(queue, messages(2 * MAX_WINDOW_MESSAGES))
+    sent[MAX_WINDOW_MESSAGES // 2] = sent[MAX_WINDOW_MESSAGES // 2].to("", f"{queue}.nowhere")
     with pytest.raises(UnroutableError):
         await asyncio.wait_for(broker.publish(sent), SOON)
-    taken = await drain(broker, queue, 2 * WINDOW - 1)
-    assert set(ids(taken)) == set(ids(sent)) - {f"id-{WINDOW // 2}"}
+    taken = await drain(broker, queue, 2 * MAX_WINDOW_MESSAGES - 1)
+    assert set(ids(taken)) == set(ids(sent)) - {f"id-{MAX_WINDOW_MESSAGES // 2}"}
     await asyncio.wait_for(broker.publish(to(queue, messages(1))), SOON)
 
 

@@ -165,7 +165,7 @@ async def test_a_network_that_passes_nothing_on_cannot_hold_a_call_past_its_dead
 async def test_a_dead_peer_is_noticed_by_its_missing_heartbeats(
     network: Network, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(rabbit_link, "HEARTBEAT", 1)
+    monkeypatch.setattr(rabbit_link, "HEARTBEAT_SECONDS", 1)
     async for distant in _started(network.url, queues):
         async with distant.subscribe(people(queues), prefetch=10) as subscription:
             network.freeze()
@@ -177,7 +177,7 @@ async def test_cancelling_a_publish_that_hangs_is_prompt_and_leaves_a_broker_tha
     network: Network, distant: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await distant.publish([to_people(queues)])
-    monkeypatch.setattr(rabbit_link, "DEADLINE", 3600.0)
+    monkeypatch.setattr(rabbit_link, "TIMEOUT_SECONDS", 3600.0)
     network.freeze()
     hanging = asyncio.create_task(distant.publish([to_people(queues, number) for number in range(1_000)]))
     await asyncio.wait([hanging], timeout=0.2)
@@ -230,7 +230,7 @@ async def test_a_connection_whose_opening_is_cancelled_as_it_succeeds_is_not_lef
 
     opened: list[Connection] = []
     monkeypatch.setattr(Connection, "connect", connect_too_late)
-    links = rabbit_link.Links(rabbitmq_url)
+    links = rabbit_link.ConnectionPool(rabbitmq_url)
     opening = asyncio.create_task(links.open_channel("consume", confirms=False))
     await asyncio.wait([opening], timeout=SOON)
     assert opening.cancelled()
@@ -295,7 +295,7 @@ async def test_a_broker_short_of_memory_blocks_publishers_up_to_their_deadline_a
 async def test_a_publisher_blocked_in_the_middle_of_its_windows_goes_on_when_the_broker_has_memory_again(
     rabbitmq_server: LocalRabbitMQ, broker: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(rabbit_link, "DEADLINE", 300.0)  # on a busy machine rabbitmqctl alone may take half a minute
+    monkeypatch.setattr(rabbit_link, "TIMEOUT_SECONDS", 300.0)  # on a busy machine rabbitmqctl alone may take half a minute
     dead = f"{people(queues)}.dead-letters"
     try:
         await asyncio.to_thread(rabbitmq_server.control, "set_vm_memory_high_watermark", "absolute", "1")
@@ -499,7 +499,7 @@ async def test_a_subscription_that_the_broker_ended_takes_nothing_from_a_later_o
 async def test_a_channel_that_was_closed_takes_nothing_from_a_later_one_of_the_same_number(
     rabbitmq_url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    links, really_close = rabbit_link.Links(rabbitmq_url), rabbit_link.close
+    links, really_close = rabbit_link.ConnectionPool(rabbitmq_url), rabbit_link.close
     waiting: list[LinkChannel] = []
     heard: asyncio.Future[Delivery] = asyncio.get_running_loop().create_future()
 
@@ -508,12 +508,12 @@ async def test_a_channel_that_was_closed_takes_nothing_from_a_later_one_of_the_s
         if isinstance(one, LinkChannel):
             later = await links.open_channel("consume", confirms=False)
             assert later.number == one.number
-            later.give(heard.set_result)
+            later.set_delivery_handler(heard.set_result)
             waiting.append(later)
 
     monkeypatch.setattr(rabbit_link, "close", close_and_give_the_number_away)
     async with links.channel() as channel:
-        channel.give(lambda _: None)
+        channel.set_delivery_handler(lambda _: None)
     [later] = waiting
     queue = await later.declare_queue(exclusive=True)
     await queue.consume(_nobody)

@@ -59,8 +59,8 @@ async def former(
     rabbitmq_url: str, broker: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> AsyncIterator[str]:
     """A dead-letter queue as release 0.1 declared it, with 700 letters. An empty one goes soon."""
-    monkeypatch.setattr(rabbit_former, "REST", 1.0)
-    monkeypatch.setattr(rabbit_former, "PATIENCE", 1.0)
+    monkeypatch.setattr(rabbit_former, "MIN_EMPTY_SECONDS", 1.0)
+    monkeypatch.setattr(rabbit_former, "RECEIVE_TIMEOUT_SECONDS", 1.0)
     queue = queues.queues[0]
     async with await aio_pika.connect(rabbitmq_url) as connection:
         channel = await connection.channel()
@@ -120,7 +120,7 @@ async def test_former_letters_that_cannot_be_published_are_not_taken_out_again_a
         for _ in range(30):
             assert not await broker.carry_over()
     assert len(taken) == 1
-    monkeypatch.setattr(rabbit_former, "monotonic", lambda: time.monotonic() + rabbit_former.PAUSE)
+    monkeypatch.setattr(rabbit_former, "monotonic", lambda: time.monotonic() + rabbit_former.INITIAL_BACKOFF_SECONDS)
     await carried_over(broker)
     assert len(await drain(broker, queues.queues[0].dead, 700)) == 700
 
@@ -128,7 +128,7 @@ async def test_former_letters_that_cannot_be_published_are_not_taken_out_again_a
 async def test_whoever_waits_behind_others_for_a_broker_that_does_not_answer_is_told_in_time(
     broker: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(rabbit_link, "DEADLINE", 0.5)
+    monkeypatch.setattr(rabbit_link, "TIMEOUT_SECONDS", 0.5)
     async with broker._opening, asyncio.timeout(SOON):
         waiting = [broker.publish(to(queues.queues[0].name, 1)) for _ in range(20)]
         found = await asyncio.gather(*waiting, return_exceptions=True)
@@ -187,11 +187,11 @@ async def test_a_consumer_that_is_ended_in_a_hurry_takes_no_messages_with_it(
 async def test_who_consumed_over_a_lost_connection_does_not_wait_for_the_broker_to_let_go(
     broker: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(rabbit_link, "FAREWELL", 10 * SOON)
+    monkeypatch.setattr(rabbit_link, "CLOSE_TIMEOUT_SECONDS", 10 * SOON)
 
     async def consume() -> None:
         async with broker.subscribe(queues.queues[0].name, prefetch=10) as subscription:
-            broker._links._connections["consume"].deliveries.cut()
+            broker._links._connections["consume"].deliveries.abort()
             await subscription.next(1, 0)
 
     with pytest.raises(BrokerUnavailableError):

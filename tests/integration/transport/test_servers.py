@@ -16,14 +16,14 @@ import pytest
 from esrbridge.local.processes import free_ports
 from shared.config_types.connections import Connection
 from shared.errors import BridgeError, StorageUnavailableError, TransportFolderError, TransportUnavailableError
-from shared.transport.names import wanted_by
+from shared.transport.names import create_name_filter
 from shared.transport.port import Entry, Session
 from shared.transport.remote import make_remote
 from tests.integration.faulty_network import Network
 from tests.integration.transport.servers import PASSWORD, SERVERS, Cable, Server, ftps, openssh
 from tests.support.disks import small_disk
 
-EVERYTHING = wanted_by("*")
+EVERYTHING = create_name_filter("*")
 BIG = secrets.token_bytes(3_000_000)
 
 

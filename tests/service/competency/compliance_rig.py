@@ -11,15 +11,15 @@ from sqlalchemy import text
 
 from esrbridge.embedded import as_role
 from services.competency.compliance import figures
-from services.competency.compliance.figures import Asked
+from services.competency.compliance.figures import ComplianceScope
 from services.competency.handlers import CompetencyHandlers
 from shared import events, records
-from shared.choices import ComplianceBy, ComplianceStatus
+from shared.choices import ComplianceGrouping, ComplianceStatus
 from shared.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
-from shared.db.engine import Reader, make_engine
-from shared.db.unit import Work
+from shared.db.engine import TrustReader, make_engine
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS, LMS, RECORDS
@@ -48,8 +48,8 @@ class Rig:
     """The service, and what a reader of its tables sees."""
 
     competency: CompetencyHandlers
-    work: Work
-    reader: Reader
+    work: UnitOfWorkFactory
+    reader: TrustReader
     settings: ComplianceSettings
     told: dict[str, events.Person] = field(default_factory=dict)
     numbers: Any = field(default_factory=lambda: itertools.count(1))
@@ -92,9 +92,9 @@ class Rig:
         await self.competency.on_events(messages)
         await self.settle()
 
-    async def figures(self, by: ComplianceBy = "trust", day: date = DAY, **chosen: Any) -> dict[str, Any]:
+    async def figures(self, by: ComplianceGrouping = "trust", day: date = DAY, **chosen: Any) -> dict[str, Any]:
         async with self.reader.trust(VPD) as connection:
-            return await figures.figures(connection, VPD, self.settings, Asked(day, **chosen), by)
+            return await figures.compute_statistics(connection, VPD, self.settings, ComplianceScope(day, **chosen), by)
 
     async def people(
         self,
@@ -106,8 +106,8 @@ class Rig:
         **chosen: Any,
     ) -> list[dict[str, Any]]:
         async with self.reader.trust(VPD) as connection:
-            asked = Asked(day, **chosen)
-            found = await figures.people(connection, VPD, self.settings, asked, status, reveal=reveal, limit=limit)
+            asked = ComplianceScope(day, **chosen)
+            found = await figures.list_people(connection, VPD, self.settings, asked, status, reveal=reveal, limit=limit)
             rows: list[dict[str, Any]] = found["rows"]
             return rows
 
@@ -139,9 +139,9 @@ async def rigged(
 
     broker = MemoryBroker(tap=tap)
     await broker.start()
-    work = Work("competency", engine, broker, FixedClock(datetime(2026, 3, 3, 6)))  # noqa: DTZ001 - local
+    work = UnitOfWorkFactory("competency", engine, broker, FixedClock(datetime(2026, 3, 3, 6)))  # noqa: DTZ001 - local
     settings = config.trusts[0].compliance
-    rig = Rig(CompetencyHandlers(work, config), work, Reader(engine, "competency"), settings, said=said)
+    rig = Rig(CompetencyHandlers(work, config), work, TrustReader(engine, "competency"), settings, said=said)
     try:
         await rig.take(*(definition(key) for key in NAMES))
         yield rig

@@ -77,15 +77,15 @@ def full(number: int, shows: str) -> events.FileCompleted:
 
 async def esr_said(rig: Rig, person: str) -> str:
     async with rig.reader.trust(VPD) as connection:
-        told = await views.explain(connection, VPD, person)
+        told = await views.list_decisions(connection, VPD, person)
     return next(str(one.get("esr_said", "")) for one in told if one["verdict"] == "to_esr")
 
 
 async def compared(rig: Rig) -> dict[str, Any]:
-    while await rig.competency.comparing.run():
+    while await rig.competency.comparer.run():
         pass
     async with rig.reader.trust(VPD) as connection:
-        return await comparisons.listing(connection, VPD, 100)
+        return await comparisons.latest_comparison(connection, VPD, 100)
 
 
 async def test_what_the_lms_takes_back_is_told_once_with_the_lms_file_as_its_cause(

@@ -5,9 +5,9 @@ from datetime import date
 
 from alembic import command
 
-from shared.config.mappings import from_json
+from shared.config.mappings import mappings_from_json
 from shared.db.engine import make_engine
-from shared.db.migrate import config_for, migrate
+from shared.db.migrate import build_alembic_config, migrate
 from tests.service.competency.compliance_rig import (
     FIRE,
     LIFTING,
@@ -203,8 +203,8 @@ async def test_learning_that_the_trust_does_not_accept_does_not_count(
             "mappings": [{"competence_id": FIRE, "certification": "FIRE"}],
             "accept": [{"sources": ["own"]}],
         }
-        await rig.competency.desk.draft("991", from_json(content), "sam", "learn it here")
-        await rig.competency.desk.apply("991", "sam", "agreed")
+        await rig.competency.mapping_commands.save_draft("991", mappings_from_json(content), "sam", "learn it here")
+        await rig.competency.mapping_commands.apply("991", "sam", "agreed")
         await rig.settle()
         assert await rig.stands() == ["1 Fire safety: never"]
 
@@ -272,7 +272,7 @@ async def test_an_upgrade_takes_over_who_is_known_and_works_out_what_they_hold(
         await rig.take(achieved("1", FIRE, "2026-01-01", "2028-01-01"), achieved("2", FIRE, "2026-01-01"))
         admin = make_engine(database, name="test")
         async with admin.begin() as connection:
-            await connection.run_sync(lambda one: command.downgrade(config_for("competency", one), "competency_0002"))
+            await connection.run_sync(lambda one: command.downgrade(build_alembic_config("competency", one), "competency_0002"))
         await migrate(admin, passwords, ["competency"])
         await admin.dispose()
         assert await rig.stands() == ["1 Fire safety: never"]

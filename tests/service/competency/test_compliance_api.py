@@ -12,7 +12,7 @@ import pytest
 import yaml
 from sqlalchemy import text
 
-from services.competency.compliance.sheets import MEDIA, as_csv, as_xlsx
+from services.competency.compliance.sheets import MEDIA_TYPES, as_csv, as_xlsx
 from shared.db.engine import make_engine
 from tests.e2e import story
 from tests.service.conftest import Serve
@@ -60,7 +60,7 @@ async def test_figures_and_lists_are_told_as_json_csv_or_a_sheet_as_asked(serve:
         plain = (await ask("?by=organisation")).json()
         assert (plain["total"]["people"], plain["total"]["required"], plain["total"]["never"]) == (2, 22, 22)
         assert [row["name"] for row in plain["rows"]] == [NAME, "Ward 2"]
-        for asked in (("?by=organisation&format=csv", ""), ("?by=organisation", f"image/png, {MEDIA['csv']};q=0.9")):
+        for asked in (("?by=organisation&format=csv", ""), ("?by=organisation", f"image/png, {MEDIA_TYPES['csv']};q=0.9")):
             answer = await ask(*asked)
             assert answer.headers["content-type"].startswith("text/csv")
             read = list(csv.DictReader(io.StringIO(answer.text)))
@@ -69,9 +69,9 @@ async def test_figures_and_lists_are_told_as_json_csv_or_a_sheet_as_asked(serve:
                 ("Ward 2", "11"),
                 ("total", "22"),
             ]
-        for asked in (("?by=organisation&format=xlsx", "text/csv"), ("?by=organisation", MEDIA["xlsx"])):
+        for asked in (("?by=organisation&format=xlsx", "text/csv"), ("?by=organisation", MEDIA_TYPES["xlsx"])):
             answer = await ask(*asked)
-            assert answer.headers["content-type"] == MEDIA["xlsx"]
+            assert answer.headers["content-type"] == MEDIA_TYPES["xlsx"]
             assert answer.headers["content-disposition"].endswith('.xlsx"')
             assert cells(answer.content)[1][1] == NAME
         assert (await ask("", "*/*")).headers["content-type"] == "application/json"

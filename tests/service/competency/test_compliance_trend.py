@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 from datetime import date
 
-from services.competency.compliance.figures import Asked
-from services.competency.compliance.trend import AHEAD, trend
+from services.competency.compliance.figures import ComplianceScope
+from services.competency.compliance.trend import FORECAST_MONTHS, compute_trend
 from tests.service.competency.compliance_rig import DAY, FIRE, SAFE1, VPD, Rig, achieved, person, rigged
 
 RULES = {"rules": [{"subject": "fire_safety"}, {"subject": "safeguarding_adults"}], "target_percent": 90}
@@ -12,9 +12,9 @@ RULES = {"rules": [{"subject": "fire_safety"}, {"subject": "safeguarding_adults"
 
 async def course(rig: Rig, months: int = 4, **chosen: str) -> list[tuple[str, int, int]]:
     async with rig.reader.trust(VPD) as connection:
-        said = await trend(connection, VPD, rig.settings, Asked(DAY, **chosen), months)
+        said = await compute_trend(connection, VPD, rig.settings, ComplianceScope(DAY, **chosen), months)
     assert (said["day"], said["target_percent"]) == ("2026-03-03", 90)
-    assert sum(one["ahead"] for one in said["months"]) == AHEAD
+    assert sum(one["ahead"] for one in said["months"]) == FORECAST_MONTHS
     return [(one["day"][:7], one["valid"], one["required"]) for one in said["months"]]
 
 
@@ -50,7 +50,7 @@ async def test_the_course_says_of_each_day_what_the_figures_of_that_day_say(
             achieved("2", FIRE, "2025-06-03", "2025-06-02"),
         )
         async with rig.reader.trust(VPD) as connection:
-            said = await trend(connection, VPD, rig.settings, Asked(DAY), 12)
+            said = await compute_trend(connection, VPD, rig.settings, ComplianceScope(DAY), 12)
         for one in said["months"]:
             total = (await rig.figures(day=date.fromisoformat(one["day"])))["total"]
             assert (one["day"], one["valid"], one["percent"]) == (one["day"], total["valid"], total["percent"])

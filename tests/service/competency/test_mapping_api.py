@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from shared.config import load_config
-from shared.config.mappings import from_yaml, of_config
+from shared.config.mappings import mappings_from_yaml, mappings_from_config
 from tests.e2e import story
 from tests.service.conftest import Serve
 from tests.support.cli import run_cli
@@ -84,7 +84,7 @@ def test_from_nothing_to_a_checked_previewed_applied_and_undone_mapping_by_comma
     mappings("add", "--competence-id", unmapped["competence_id"], "--certification", "SGA1", "--why", "a test")
     (configured,) = load_config(folder / "bridge.yaml").trusts
     written = mappings("export")
-    assert from_yaml(written).mappings[0] == of_config(configured.mappings).mappings[0]
+    assert mappings_from_yaml(written).mappings[0] == mappings_from_config(configured.mappings).mappings[0]
     assert json.loads(mappings("check"))["errors"] == 0
 
     gained = [one for one in json.loads(mappings("preview"))["changes"] if one["direction"] == "to-lms"]

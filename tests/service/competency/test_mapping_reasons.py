@@ -5,10 +5,10 @@ from typing import Any
 
 from services.competency import views
 from shared import events
-from shared.config.mappings import MappingSet, from_json
+from shared.config.mappings import MappingSet, mappings_from_json
 from tests.service.competency.test_mapping_versions import FIRE, VPD, Rig, Said, achieved, rigged
 
-RENEWED: MappingSet = from_json(
+RENEWED: MappingSet = mappings_from_json(
     {
         "mappings": [{"competence_id": FIRE, "certification": "FIRE", "expiry": "local", "period": "2 years"}],
         "renewals": [{"certification": "FIRE", "method": "expiry", "active": "3 years", "window": "2 months"}],
@@ -31,14 +31,14 @@ def fire(person: str, day: str, until: str = "") -> Said:
 
 
 async def renewed(rig: Rig) -> None:
-    await rig.competency.desk.draft(VPD, RENEWED, "sam", "it is renewed in the LMS now")
-    await rig.competency.desk.apply(VPD, "sam", "checked")
+    await rig.competency.mapping_commands.save_draft(VPD, RENEWED, "sam", "it is renewed in the LMS now")
+    await rig.competency.mapping_commands.apply(VPD, "sam", "checked")
     await rig.settle()
 
 
 async def explained(rig: Rig, person: str) -> list[dict[str, Any]]:
     async with rig.reader.trust(VPD) as connection:
-        return await views.explain(connection, VPD, person)
+        return await views.list_decisions(connection, VPD, person)
 
 
 async def test_everything_decided_on_a_person_is_told_with_its_reason(
@@ -61,7 +61,7 @@ async def test_warnings_are_counted_by_code_and_listed_with_the_person(
         await renewed(rig)
         await rig.take(fire("1", "2026-03-01", "2028-03-01"), fire("2", "2026-03-02", "2028-03-02"))
         async with rig.reader.trust(VPD) as connection:
-            found = await views.warnings(connection, VPD, 1)
+            found = await views.list_warnings(connection, VPD, 1)
     assert found["codes"] == {"RW01": 2}
     (listed,) = found["warnings"]
     assert (listed["person_id"], listed["achieved_on"]) == ("1", "2026-03-01")

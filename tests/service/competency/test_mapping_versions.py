@@ -17,9 +17,9 @@ from services.competency.mappings import versions
 from shared import events, records
 from shared.clock import FixedClock
 from shared.config import BridgeConfig
-from shared.config.mappings import MappingSet, from_json
-from shared.db.engine import Reader, make_engine
-from shared.db.unit import Work
+from shared.config.mappings import MappingSet, mappings_from_json
+from shared.db.engine import TrustReader, make_engine
+from shared.db.unit import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
@@ -33,7 +33,7 @@ NAMES = {
     COOKING: "999|LOCAL|Cooking|",
 }
 CONFIGURED = [{"competence_id": FIRE, "certification": "FIRE"}]
-BOTH = from_json({"mappings": [*CONFIGURED, {"competence_id": SAFE, "certification": "SGA"}], "for_esr": [FIRE]})
+BOTH = mappings_from_json({"mappings": [*CONFIGURED, {"competence_id": SAFE, "certification": "SGA"}], "for_esr": [FIRE]})
 
 Said = tuple[str, dict[str, str]]
 
@@ -43,8 +43,8 @@ class Rig:
     """One replica of the service and what it told."""
 
     competency: CompetencyHandlers
-    work: Work
-    reader: Reader
+    work: UnitOfWorkFactory
+    reader: TrustReader
     clock: FixedClock
     told: list[events.Event] = field(default_factory=list)
     numbers: Any = field(default_factory=lambda: itertools.count(1))
@@ -116,8 +116,8 @@ async def rigged(database: str, passwords: Mapping[str, str], lms: Any = None) -
     broker = MemoryBroker(tap=note)
     await broker.start()
     clock = FixedClock(datetime(2026, 3, 3, 6))  # noqa: DTZ001 - local
-    work = Work("competency", engine, broker, clock)
-    rig = Rig(CompetencyHandlers(work, config), work, Reader(engine, "competency"), clock, told)
+    work = UnitOfWorkFactory("competency", engine, broker, clock)
+    rig = Rig(CompetencyHandlers(work, config), work, TrustReader(engine, "competency"), clock, told)
     try:
         await rig.take(*(definition(key) for key in NAMES))
         await rig.hire("1", "2", "3")
@@ -174,13 +174,13 @@ AFTER = [
 
 
 async def drafted(rig: Rig, said: MappingSet = BOTH) -> None:
-    await rig.competency.desk.draft(VPD, said, "sam", "safeguarding is trained in the LMS now")
+    await rig.competency.mapping_commands.save_draft(VPD, said, "sam", "safeguarding is trained in the LMS now")
 
 
 async def test_a_trust_without_versions_works_by_bridge_yaml(database: str, passwords: Mapping[str, str]) -> None:
     async with rigged(database, passwords) as rig:
         assert await rig.holds() == START
-        shown = await rig.competency.desk.show(VPD)
+        shown = await rig.competency.mapping_commands.show(VPD)
         assert (shown["version"], shown["draft"], shown["later"]) == (0, None, None)
         assert shown["in_force"]["mappings"] == CONFIGURED
 
@@ -213,7 +213,7 @@ async def test_changed_mappings_of_bridge_yaml_change_nothing_once_a_version_was
 ) -> None:
     async with rigged(database, passwords) as rig:
         await drafted(rig)
-        await rig.competency.desk.apply(VPD, "sam", "agreed")
+        await rig.competency.mapping_commands.apply(VPD, "sam", "agreed")
         await rig.settle()
         configured(rig)
         await rig.settle()
@@ -226,7 +226,7 @@ async def test_a_draft_changes_nothing_and_its_preview_tells_what_applying_it_th
     async with rigged(database, passwords) as rig:
         await drafted(rig)
         assert await rig.competency.tick() == 0
-        told = await rig.competency.desk.preview(VPD, 10)
+        told = await rig.competency.mapping_commands.preview(VPD, 10)
         assert (told["version"], told["in_place_of"], told["people_looked_at"]) == (1, 0, 2)
         assert [(one["direction"], one["certification"], one["gain"], one["lose"]) for one in told["changes"]] == [
             ("evidence", "", {"people": 0, "person_ids": []}, {"people": 1, "person_ids": ["1"]}),
@@ -234,7 +234,7 @@ async def test_a_draft_changes_nothing_and_its_preview_tells_what_applying_it_th
             ("to-lms", "SGA", {"people": 1, "person_ids": ["1"]}, {"people": 0, "person_ids": []}),
         ]
         assert (await rig.holds(), rig.names()) == (START, [])
-        done = await rig.competency.desk.apply(VPD, "sam", "agreed by the board")
+        done = await rig.competency.mapping_commands.apply(VPD, "sam", "agreed by the board")
         assert (done["version"], done["people"]) == (1, 2)
         await rig.settle()
         assert await rig.holds() == AFTER
@@ -246,18 +246,18 @@ async def test_undo_goes_back_to_bridge_yamls_mappings_and_takes_nothing_back_th
 ) -> None:
     async with rigged(database, passwords) as rig:
         await drafted(rig)
-        await rig.competency.desk.apply(VPD, "sam", "agreed")
+        await rig.competency.mapping_commands.apply(VPD, "sam", "agreed")
         await rig.settle()
         rig.names()
-        undone = await rig.competency.desk.undo(VPD, "kim", "too early")
+        undone = await rig.competency.mapping_commands.undo(VPD, "kim", "too early")
         await rig.settle()
         assert (undone["undone"], undone["people"]) == (1, 2)
         assert await rig.holds() == [*START[:5], "3 to_esr SGA"]
         assert rig.names() == ["EvidenceRecorded"]
         with pytest.raises(DecisionError, match="no version before"):
-            await rig.competency.desk.undo(VPD, "kim", "once more")
+            await rig.competency.mapping_commands.undo(VPD, "kim", "once more")
         async with rig.reader.trust(VPD) as connection:
-            done = await versions.history(connection, VPD)
+            done = await versions.list_history(connection, VPD)
         assert [(one["action"], one["version"], one["who"]) for one in done] == [
             ("undo", 1, "kim"),
             ("apply", 1, "sam"),
@@ -270,20 +270,20 @@ async def test_applying_the_same_again_tells_nothing_twice_to_esr(database: str,
     async with rigged(database, passwords) as rig:
         for _ in range(2):
             await drafted(rig)
-            await rig.competency.desk.apply(VPD, "sam", "agreed")
+            await rig.competency.mapping_commands.apply(VPD, "sam", "agreed")
             await rig.settle()
-            await rig.competency.desk.undo(VPD, "kim", "too early")
+            await rig.competency.mapping_commands.undo(VPD, "kim", "too early")
             await rig.settle()
         assert rig.names().count("CertificationCompleted") == 1
 
 
 async def test_a_draft_with_errors_is_not_applied(database: str, passwords: Mapping[str, str]) -> None:
     async with rigged(database, passwords) as rig:
-        await drafted(rig, from_json({"mappings": [{"competence_id": "777", "certification": "X"}]}))
-        found = await rig.competency.desk.check(VPD)
+        await drafted(rig, mappings_from_json({"mappings": [{"competence_id": "777", "certification": "X"}]}))
+        found = await rig.competency.mapping_commands.check(VPD)
         assert (found["errors"], found["findings"][0]["code"], found["version"]) == (1, "ME01", 1)
         with pytest.raises(DecisionError, match="ME01"):
-            await rig.competency.desk.apply(VPD, "sam", "agreed")
+            await rig.competency.mapping_commands.apply(VPD, "sam", "agreed")
 
 
 async def test_nothing_is_done_without_who_and_why_nor_without_a_draft(
@@ -291,12 +291,12 @@ async def test_nothing_is_done_without_who_and_why_nor_without_a_draft(
 ) -> None:
     async with rigged(database, passwords) as rig:
         for refused in (
-            rig.competency.desk.draft(VPD, BOTH, "sam", " "),
-            rig.competency.desk.apply(VPD, "", "why"),
-            rig.competency.desk.apply(VPD, "sam", "no draft"),
-            rig.competency.desk.preview(VPD, 1),
-            rig.competency.desk.discard(VPD, "sam", "no draft"),
-            rig.competency.desk.undo(VPD, "sam", "nothing applied"),
+            rig.competency.mapping_commands.save_draft(VPD, BOTH, "sam", " "),
+            rig.competency.mapping_commands.apply(VPD, "", "why"),
+            rig.competency.mapping_commands.apply(VPD, "sam", "no draft"),
+            rig.competency.mapping_commands.preview(VPD, 1),
+            rig.competency.mapping_commands.discard(VPD, "sam", "no draft"),
+            rig.competency.mapping_commands.undo(VPD, "sam", "nothing applied"),
         ):
             with pytest.raises(DecisionError):
                 await refused
@@ -307,11 +307,11 @@ async def test_a_draft_begun_before_another_version_was_applied_is_drafted_again
 ) -> None:
     async with rigged(database, passwords) as rig:
         await drafted(rig)
-        await rig.competency.desk.apply(VPD, "sam", "agreed")
+        await rig.competency.mapping_commands.apply(VPD, "sam", "agreed")
         await drafted(rig, MappingSet())
-        await rig.competency.desk.undo(VPD, "kim", "too early")
+        await rig.competency.mapping_commands.undo(VPD, "kim", "too early")
         with pytest.raises(DecisionError, match="another version"):
-            await rig.competency.desk.apply(VPD, "sam", "agreed")
+            await rig.competency.mapping_commands.apply(VPD, "sam", "agreed")
 
 
 async def test_a_version_applied_for_a_later_day_comes_into_force_on_that_day(
@@ -319,22 +319,22 @@ async def test_a_version_applied_for_a_later_day_comes_into_force_on_that_day(
 ) -> None:
     async with rigged(database, passwords) as rig:
         await drafted(rig)
-        await rig.competency.desk.apply(VPD, "sam", "agreed", date(2026, 4, 1))
+        await rig.competency.mapping_commands.apply(VPD, "sam", "agreed", date(2026, 4, 1))
         rig.clock.set(datetime(2026, 3, 31, 23, 59))  # noqa: DTZ001 - local
         await rig.settle()
         assert await rig.holds() == START
-        assert (await rig.competency.desk.show(VPD))["later"] == {"version": 1, "from": "2026-04-01"}
+        assert (await rig.competency.mapping_commands.show(VPD))["later"] == {"version": 1, "from": "2026-04-01"}
         rig.clock.set(datetime(2026, 4, 1, 0, 1))  # noqa: DTZ001 - local
         await rig.settle()
         assert await rig.holds() == AFTER
-        assert (await rig.competency.desk.show(VPD))["later"] is None
+        assert (await rig.competency.mapping_commands.show(VPD))["later"] is None
 
 
 async def test_a_version_to_come_can_be_called_off(database: str, passwords: Mapping[str, str]) -> None:
     async with rigged(database, passwords) as rig:
         await drafted(rig)
-        await rig.competency.desk.apply(VPD, "sam", "agreed", date(2026, 4, 1))
-        await rig.competency.desk.undo(VPD, "kim", "not yet")
+        await rig.competency.mapping_commands.apply(VPD, "sam", "agreed", date(2026, 4, 1))
+        await rig.competency.mapping_commands.undo(VPD, "kim", "not yet")
         rig.clock.set(datetime(2026, 4, 2, 6))  # noqa: DTZ001 - local
         await rig.settle()
         assert await rig.holds() == START
@@ -351,7 +351,7 @@ async def test_what_arrived_unmapped_is_told_once_for_each_competence_and_listed
         missing = [one for one in rig.told if isinstance(one, events.MappingMissing)]
         assert [(one.kind, one.name) for one in missing] == [("certification", "SGA")]
         async with rig.reader.trust(VPD) as connection:
-            listed = await queue.missing(connection, VPD)
+            listed = await queue.list_unmapped(connection, VPD)
         assert [(one["kind"], one["name"], one["records"], one["people"]) for one in listed] == [
             ("competence", NAMES[COOKING], 3, 3),
             ("certification", "SGA", 2, 2),
@@ -368,19 +368,19 @@ async def test_a_new_version_of_a_competence_is_drafted_by_itself_and_not_again_
             definition("101", "NHS|CSTF|Fire Safety - 1 Year|", "2026-04-01"),
         )
         await rig.take(*news)
-        draft = (await rig.competency.desk.show(VPD))["draft"]
+        draft = (await rig.competency.mapping_commands.show(VPD))["draft"]
         assert (draft["who"], draft["why"]) == ("the bridge", "ESR ended 100 and started 101")
         assert [one.get("competence_id") for one in draft["content"]["mappings"]] == [FIRE, FIRE, "101"]
-        assert (await rig.competency.desk.check(VPD))["errors"] == 0
+        assert (await rig.competency.mapping_commands.check(VPD))["errors"] == 0
         assert await rig.holds() == START
-        await rig.competency.desk.discard(VPD, "sam", "we do it by hand")
+        await rig.competency.mapping_commands.discard(VPD, "sam", "we do it by hand")
         await rig.take(*news)
-        assert (await rig.competency.desk.show(VPD))["draft"] is None
+        assert (await rig.competency.mapping_commands.show(VPD))["draft"] is None
 
 
 async def test_definitions_are_listed_with_subject_and_level(database: str, passwords: Mapping[str, str]) -> None:
     async with rigged(database, passwords) as rig, rig.reader.trust(VPD) as connection:
-        listed = await views.definitions(connection, VPD)
+        listed = await views.list_definitions(connection, VPD)
     assert [(one["competence_id"], one["subject"], one["level"], one["period"]) for one in listed] == [
         (COOKING, None, None, None),
         (FIRE, "fire_safety", "1", "2 years"),
@@ -391,10 +391,10 @@ async def test_definitions_are_listed_with_subject_and_level(database: str, pass
 async def test_everyone_concerned_is_decided_again_in_bounded_batches(
     database: str, passwords: Mapping[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("services.competency.handlers.TICK_PEOPLE", 1)
+    monkeypatch.setattr("services.competency.handlers.REDERIVE_BATCH_SIZE", 1)
     async with rigged(database, passwords) as rig:
         await drafted(rig, MappingSet())
-        assert (await rig.competency.desk.apply(VPD, "sam", "start anew"))["people"] == 3
+        assert (await rig.competency.mapping_commands.apply(VPD, "sam", "start anew"))["people"] == 3
         assert [await rig.competency.tick() for _ in range(4)] == [1, 1, 1, 0]
         async with rig.reader.trust(VPD) as connection:
             assert await store.count_by_verdict(connection, VPD) == {"evidence": 5, "unmapped": 1}

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from services.competency import queue, views
-from services.competency.uploads.round import PATIENCE, TIMES
+from services.competency.uploads.round import REPORT_GRACE_PERIOD, MAX_WRITE_ATTEMPTS
 from shared import events
 from tests.service.competency.test_comparison import hear
 from tests.service.competency.test_mapping_versions import VPD, Rig, Said, rigged
@@ -37,7 +37,7 @@ async def written(rig: Rig, person: str, revision: int) -> None:
     await hear(rig, said)
 
 
-async def reported(rig: Rig, *rows: Said, patience: timedelta = PATIENCE) -> list[tuple[str, int]]:
+async def reported(rig: Rig, *rows: Said, patience: timedelta = REPORT_GRACE_PERIOD) -> list[tuple[str, int]]:
     """Let a report come when it is time; return what is written again."""
     rig.clock.set(rig.clock.now() + patience + timedelta(minutes=1))
     if rows:
@@ -52,7 +52,7 @@ async def reported(rig: Rig, *rows: Said, patience: timedelta = PATIENCE) -> lis
 
 async def warned(rig: Rig) -> dict[str, int]:
     async with rig.reader.trust(VPD) as connection:
-        codes: dict[str, int] = (await views.warnings(connection, VPD, 10))["codes"]
+        codes: dict[str, int] = (await views.list_warnings(connection, VPD, 10))["codes"]
         return codes
 
 
@@ -67,10 +67,10 @@ async def test_what_a_report_does_not_show_is_written_again(rig: Rig) -> None:
 
 async def test_what_is_never_shown_is_left_to_a_person_after_some_times(rig: Rig) -> None:
     await rig.take(standing("1", "2026-02-01"))
-    for revision in range(1, TIMES):
+    for revision in range(1, MAX_WRITE_ATTEMPTS):
         await written(rig, "2", revision)
         assert await reported(rig) == [("2", revision + 1)]
-    await written(rig, "2", TIMES)
+    await written(rig, "2", MAX_WRITE_ATTEMPTS)
     assert await reported(rig) == []
     assert await warned(rig) == {"RW18": 1}
     assert await reported(rig, standing("2", "2026-02-01")) == []
@@ -93,15 +93,15 @@ def listed(number: int, **terms: str) -> events.CertificationsListed:
 
 
 async def test_the_lms_tells_which_certifications_it_has_and_how_they_renew(rig: Rig) -> None:
-    desk = rig.competency.desk
-    assert await desk.certifications(VPD) == []
+    desk = rig.competency.mapping_commands
+    assert await desk.list_certifications(VPD) == []
     await hear(rig, listed(2))
     await hear(rig, listed(1, active_period="1 year"))  # an older list that comes late
-    (fire,) = await desk.certifications(VPD)
+    (fire,) = await desk.list_certifications(VPD)
     assert (fire["idnumber"], fire["active_period"], fire["mapped"]) == ("FIRE", "2 year", ["100"])
     async with rig.work.engine.connect() as connection:
-        assert [person for _, person in await queue.queued(connection, 10)] == ["1", "2", "3"]
+        assert [person for _, person in await queue.list_queued(connection, 10)] == ["1", "2", "3"]
     await rig.settle()
     await hear(rig, listed(3))
     async with rig.work.engine.connect() as connection:
-        assert await queue.queued(connection, 10) == []
+        assert await queue.list_queued(connection, 10) == []

@@ -11,17 +11,17 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
 from services.confirmations import store
-from services.confirmations.domain import Detail
+from services.confirmations.domain import ConfirmationDetail
 from services.confirmations.handlers import ConfirmationHandlers
 from services.confirmations.ledger import figures
-from services.confirmations.watch import Watch
+from services.confirmations.watch import ConfirmationMonitor
 from shared import events, records
 from shared.accounting import Fate
 from shared.clock import FixedClock
 from shared.config import TrustConfig
-from shared.db.engine import Reader, make_engine
-from shared.db.ledger import Ledger
-from shared.db.unit import Work
+from shared.db.engine import TrustReader, make_engine
+from shared.db.ledger import OutcomeLedger
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import DEAD, EVENTS, RECORDS
@@ -102,10 +102,10 @@ class Rig:
     """One replica of the service and what it told."""
 
     handlers: ConfirmationHandlers
-    watch: Watch
-    work: Work
+    watch: ConfirmationMonitor
+    work: UnitOfWorkFactory
     clock: FixedClock
-    reader: Reader
+    reader: TrustReader
     told: list[events.Event] = field(default_factory=list)
     dead: list[Message] = field(default_factory=list)
 
@@ -134,7 +134,7 @@ class Rig:
 
     async def items(self) -> dict[tuple[str, int], tuple[str, str]]:
         """State and code of each item, by file and position."""
-        found = await self.read(lambda connection: store.items(connection, VPD))
+        found = await self.read(lambda connection: store.list_items(connection, VPD))
         return {(one["sent"]["sent_file"], one["sent"]["position"]): (one["state"], one["code"]) for one in found}
 
     async def rows(self, statement: str, **values: Any) -> list[tuple[Any, ...]]:
@@ -143,12 +143,12 @@ class Rig:
 
     async def fate(self, line: int, number: int = FIRST) -> Fate:
         async with self.work.engine.connect() as connection:
-            block = await Ledger("confirmations").block(connection, (VPD, cmc(number)), line)
+            block = await OutcomeLedger("confirmations").get_block(connection, (VPD, cmc(number)), line)
         return block.get(line).fate if block else Fate.PENDING
 
     async def odd(self) -> list[tuple[int, str]]:
         """Line and reason of odd answers that stand."""
-        found, _ = await self.read(lambda connection: figures.unmatched(connection, VPD))
+        found, _ = await self.read(lambda connection: figures.list_anomalies(connection, VPD))
         return [(one["line"], one["code"]) for one in found]
 
     def names(self) -> list[str]:
@@ -181,7 +181,7 @@ async def rigged(
     passwords: Mapping[str, str],
     trust: Mapping[str, Any] | None = None,
     *,
-    detail: Detail = "every_record",
+    detail: ConfirmationDetail = "every_record",
     replicas: int = 1,
     now: str = "2026-03-03T18:01",
 ) -> AsyncIterator[list[Rig]]:
@@ -205,9 +205,9 @@ async def rigged(
             await emptied(connection)
         rigs = []
         for _ in range(replicas):
-            work = Work("confirmations", engine, broker, clock)
+            work = UnitOfWorkFactory("confirmations", engine, broker, clock)
             handlers = ConfirmationHandlers(work, {VPD: detail})
-            rigs.append(Rig(handlers, Watch(work, [config]), work, clock, Reader(engine, "confirmations"), told, dead))
+            rigs.append(Rig(handlers, ConfirmationMonitor(work, [config]), work, clock, TrustReader(engine, "confirmations"), told, dead))
         yield rigs
     finally:
         await engine.dispose()

@@ -3,14 +3,14 @@
 from collections.abc import Mapping
 
 from services.confirmations.ledger import attention
-from shared.attention.matters import What
+from shared.attention.matters import IssueKind
 from shared.config import TrustConfig
 from tests.service.confirmations.rig import VPD, Rig, answer, complete, head, rigged, sent
 
 
-async def told(rig: Rig) -> set[tuple[str, What, int]]:
+async def told(rig: Rig) -> set[tuple[str, IssueKind, int]]:
     async with rig.work.engine.connect() as connection:
-        found = await attention.matters(connection, [TrustConfig(vpd=VPD), TrustConfig(vpd="992")], rig.clock.now())
+        found = await attention.find_issues(connection, [TrustConfig(vpd=VPD), TrustConfig(vpd="992")], rig.clock.now())
     return {(one.vpd, one.what, one.number) for one in found if one.number}
 
 
@@ -22,4 +22,4 @@ async def test_overdue_and_odd_answers_need_somebody(module_database: str, passw
         await rig.look()
         await rig.hear(head(), answer("R7", position=2), complete())
         await rig.look()
-        assert await told(rig) == {(VPD, What.ANSWERS_OVERDUE, 1), (VPD, What.ANSWERS_ODD, 1)}
+        assert await told(rig) == {(VPD, IssueKind.ANSWERS_OVERDUE, 1), (VPD, IssueKind.ANSWERS_ODD, 1)}

@@ -8,7 +8,7 @@ from alembic import command
 from sqlalchemy import Connection, text
 
 from shared.db.engine import make_engine
-from shared.db.migrate import config_for, migrate
+from shared.db.migrate import build_alembic_config, migrate
 from tests.service.confirmations.rig import OTHER, SENT, VPD, cmc
 
 SENTS = {"R1": (SENT, 1), "R2": (SENT, 2), "R3": (SENT, 3), "R4": (OTHER, 1)}
@@ -17,7 +17,7 @@ ANSWERS = [("R1", 3, "SUCCESS", ""), ("R2", 4, "FAIL", "B201"), ("R9", 5, "FAIL"
 
 
 def before(connection: Connection) -> None:
-    command.downgrade(config_for("confirmations", connection), "confirmations_0001")
+    command.downgrade(build_alembic_config("confirmations", connection), "confirmations_0001")
 
 
 def rows() -> list[dict[str, Any]]:

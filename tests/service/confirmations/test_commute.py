@@ -10,7 +10,7 @@ from typing import Any
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from services.confirmations.domain import Detail
+from services.confirmations.domain import ConfirmationDetail
 from shared import events
 from shared.events import NAMES
 from shared.messaging.message import Message
@@ -78,7 +78,7 @@ def shuffled(files: Sequence[Sequence[Message]], dice: random.Random) -> list[Me
 
 
 async def played(
-    database: str, passwords: Mapping[str, str], detail: Detail, said: Sequence[Message], dice: random.Random | None
+    database: str, passwords: Mapping[str, str], detail: ConfirmationDetail, said: Sequence[Message], dice: random.Random | None
 ) -> dict[str, Any]:
     async with rigged(database, passwords, detail=detail, replicas=2) as rigs:
         first = rigs[0]
@@ -135,7 +135,7 @@ async def final(rig: Rig) -> dict[str, Any]:
 @given(details, confirmations, st.integers(0, 2**32))
 @settings(max_examples=EXAMPLES)
 def test_what_is_heard_in_any_order_and_number_ends_the_same(
-    shared_database: str, passwords: Mapping[str, str], detail: Detail, said: Sequence[Any], seed: int
+    shared_database: str, passwords: Mapping[str, str], detail: ConfirmationDetail, said: Sequence[Any], seed: int
 ) -> None:
     files, dice = of_files(said), random.Random(seed)
     in_order = [*SENDINGS, *(message for file in files for message in file)]

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from services.confirmations import store
-from services.confirmations.watch import Watch
+from services.confirmations.watch import ConfirmationMonitor
 from shared import events
 from shared.config import TrustConfig
 from tests.service.confirmations.rig import OTHER, SENT, SENT_AT, VPD, Rig, answer, head, rigged, sent
@@ -96,17 +96,17 @@ async def test_a_changed_calendar_counts_at_once_and_never_tells_twice(
         await rig.hear(sent("R1"), sent("R2", file=OTHER, sent_at="2026-03-04T18:00:00+00:00"))
         assert await at(rig, "2026-03-04T10:00") == 1
         slower = TrustConfig.model_validate({"vpd": VPD, "completions": {"answer_days": 5}})
-        rig.watch = Watch(rig.work, [slower])
+        rig.watch = ConfirmationMonitor(rig.work, [slower])
         assert await at(rig, "2026-03-09T09:59") == 1
         assert await at(rig, "2026-03-09T10:00") == 2
-        rig.watch = Watch(rig.work, [TrustConfig.model_validate({"vpd": VPD})])
+        rig.watch = ConfirmationMonitor(rig.work, [TrustConfig.model_validate({"vpd": VPD})])
         assert await at(rig, "2026-03-09T10:00") == 2
 
 
 async def test_several_replicas_that_look_at_once_tell_each_item_once(
     module_database: str, passwords: Mapping[str, str], monkeypatch: Any
 ) -> None:
-    monkeypatch.setattr("services.confirmations.watch.MOST", 7)
+    monkeypatch.setattr("services.confirmations.watch.BATCH_SIZE", 7)
     async with rigged(module_database, passwords, replicas=3) as rigs:
         await rigs[0].together([sent(f"R{one}", one) for one in range(1, 101)])
         rigs[0].clock.set(datetime.fromisoformat("2026-03-04T10:00"))
@@ -145,5 +145,5 @@ async def test_gauges_show_what_is_overdue_how_old_and_how_much_is_odd(
         await rig.hear(sent("R1", file=OTHER, change="resend", sent_at=again), head(file=OTHER), answer())
         await at(rig, "2026-03-04T20:00")
         assert gauge("esrbridge_completions_overdue") == 1  # the resend is waited for, not the original
-        late, _ = await rig.read(lambda one: store.page(one, VPD, {}, overdue=True))
+        late, _ = await rig.read(lambda one: store.page_items(one, VPD, {}, overdue=True))
         assert [one["sent"]["reference"] for one in late] == ["R2"]

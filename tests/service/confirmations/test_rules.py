@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from msgspec import structs
 
-from services.confirmations.domain import Detail
+from services.confirmations.domain import ConfirmationDetail
 from shared import events
 from shared.accounting import Fate
 from tests.service.confirmations.rig import (
@@ -166,7 +166,7 @@ async def test_another_record_type_does_not_settle_and_is_told(rig: Rig, change:
 
 @pytest.mark.parametrize("detail", ["every_record", "exceptions_only"])
 async def test_an_answer_that_names_another_person_settles_nothing_and_is_told(
-    module_database: str, passwords: Mapping[str, str], detail: Detail
+    module_database: str, passwords: Mapping[str, str], detail: ConfirmationDetail
 ) -> None:
     async with rigged(module_database, passwords, detail=detail) as (rig,):
         await rig.hear(sent(), head(), answer(person_id="8", message_type="WARNING", message_code="B208"), complete())
@@ -264,7 +264,7 @@ async def test_a_file_that_failed_refuses_what_has_no_answer_of_its_own(rig: Rig
 
 
 async def test_a_large_file_that_failed_is_refused_in_parts_and_to_the_last_item(rig: Rig, monkeypatch: Any) -> None:
-    monkeypatch.setattr("services.confirmations.settling.items.REST", 3)
+    monkeypatch.setattr("services.confirmations.settling.items.IMPLIED_BATCH_SIZE", 3)
     await rig.together([sent(f"R{one}", one) for one in range(1, 11)])
     await rig.hear(head(status="FAIL", message_code="F010"))
     assert set((await rig.items()).values()) == {("rejected", "F010")}
@@ -275,7 +275,7 @@ async def test_a_large_file_that_failed_is_refused_in_parts_and_to_the_last_item
 async def test_answers_that_waited_for_a_missing_line_are_settled_in_parts_to_the_last(
     rig: Rig, monkeypatch: Any
 ) -> None:
-    monkeypatch.setattr("services.confirmations.settling.attribution.MOST", 3)
+    monkeypatch.setattr("services.confirmations.settling.attribution.MAX_LINES_PER_TRANSACTION", 3)
     await rig.together([sent(f"R{one}", one) for one in range(1, 11)])
     await rig.hear(head(records_success="10"))
     await rig.together([answer(f"R{one}", 3 + one, position=one) for one in range(1, 11)])
@@ -327,7 +327,7 @@ async def test_a_record_that_can_never_be_read_is_given_up_alone(rig: Rig) -> No
 # --- profiles that list less ------------------------------------------------------------------------------------
 
 
-async def told_with(detail: Detail, database: str, passwords: Mapping[str, str], *said: Any) -> tuple[Any, Any]:
+async def told_with(detail: ConfirmationDetail, database: str, passwords: Mapping[str, str], *said: Any) -> tuple[Any, Any]:
     async with rigged(database, passwords, detail=detail) as (rig,):
         await rig.hear(sent("R1"), sent("R2", 2), *said)
         await rig.look()

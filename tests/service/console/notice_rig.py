@@ -8,14 +8,14 @@ import httpx2
 from fastapi import FastAPI, HTTPException
 
 from esrbridge.embedded import as_role
-from services.console.notices.desk import NoticeDesk
+from services.console.notices.desk import Notifier
 from services.console.peers import SERVICES as PEERS
 from shared.clock import LONDON, FixedClock
 from shared.config import BridgeConfig
 from shared.contracts.confirmations import NightTotals
 from shared.contracts.ingest import FileSummary
 from shared.db.engine import make_engine
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.network.service_client import ServiceClient
 from tests.support.responses import fill
@@ -29,9 +29,9 @@ def issue(what, number=1, code="", vpd="991"):
 
 @dataclass
 class Rig:
-    work: Work
+    work: UnitOfWorkFactory
     config: BridgeConfig | None = None
-    desk: NoticeDesk | None = None
+    desk: Notifier | None = None
     issues: dict = field(default_factory=lambda: {service: [] for service in PEERS})
     """By service; None if it is down."""
     own_issues: list = field(default_factory=list)
@@ -53,12 +53,12 @@ class Rig:
             name: httpx2.AsyncClient(transport=httpx2.ASGITransport(self._create_app(name)), base_url=f"http://{name}")
             for name in PEERS
         }
-        return NoticeDesk(self.work, self.config, ServiceClient(clients.__getitem__), read_own_issues)
+        return Notifier(self.work, self.config, ServiceClient(clients.__getitem__), read_own_issues)
 
     async def advance(self, **delay):
         """Move the clock, poll, and deliver all that is due."""
         self.work.clock.moment += timedelta(**delay)
-        await self.desk.look()
+        await self.desk.poll()
         while await self.desk.run():
             pass
 
@@ -86,6 +86,6 @@ class Rig:
 async def open_rig(database, passwords):
     engine = make_engine(as_role(database, "console", passwords["console"]), name="test", pool=4)
     try:
-        yield Rig(Work("console", engine, MemoryBroker(), FixedClock(MORNING)))
+        yield Rig(UnitOfWorkFactory("console", engine, MemoryBroker(), FixedClock(MORNING)))
     finally:
         await engine.dispose()

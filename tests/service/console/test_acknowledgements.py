@@ -9,7 +9,7 @@ import yaml
 from services.console import attention
 from services.console.needs import acknowledgements
 from services.console.notices import store
-from services.console.notices.desk import NoticeDesk
+from services.console.notices.desk import Notifier
 from shared.metrics.snapshot import ACKNOWLEDGED
 from tests.e2e import story
 from tests.service.console.web.rig import NOON, web
@@ -33,9 +33,9 @@ async def console(module_database, passwords):
 async def poll(console) -> list[tuple[str, int]]:
     """Let the console poll the services; return what it would notify of."""
     site = console.site
-    await NoticeDesk(site.work, site.config, site.client, attention.matters).look()
+    await Notifier(site.work, site.config, site.client, attention.list_issues).poll()
     async with site.work.reading() as connection:
-        return [(issue.matter.what, issue.matter.number) for issue in await store.found(connection)]
+        return [(issue.issue.what, issue.issue.number) for issue in await store.list_tracked(connection)]
 
 
 async def test_the_page_acknowledges_with_a_reason_and_can_undo_it(console) -> None:

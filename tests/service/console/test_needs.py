@@ -7,7 +7,7 @@ import httpx2
 from fastapi import FastAPI
 
 from services.console import attention
-from services.console.needs.api import make_needs_router
+from services.console.needs.api import make_attention_router
 from tests.service.console.web.rig import web
 
 LATE = {"vpd": "991", "what": "file-late", "code": "", "number": 1, "since": None}
@@ -23,7 +23,7 @@ async def test_what_all_services_say_is_one_list_the_worst_first(
         await console.letter()
         context: Any = console.site
         app = FastAPI()
-        app.include_router(make_needs_router(context, console.site.client, attention.matters))
+        app.include_router(make_attention_router(context, console.site.client, attention.list_issues))
         async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://console") as client:
             said = (await client.get("/v1/trusts/991/needs")).json()
             stranger = await client.get("/v1/trusts/993/needs")

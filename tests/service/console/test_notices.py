@@ -7,7 +7,7 @@ import pytest
 
 from services.console.needs.acknowledgements import acknowledge
 from services.console.notices.health import failing_channels
-from shared.attention.matters import Matter, What
+from shared.attention.matters import Issue, IssueKind
 from tests.service.console.notice_rig import MORNING, issue, open_rig
 from tests.support.notifications import run_mail_server, run_receiver
 from tests.support.waiting import eventually
@@ -51,7 +51,7 @@ async def raise_and_resolve(rig):
 async def list_failing(rig):
     async with rig.work.reading() as connection:
         matters = await failing_channels(connection, rig.config.trusts, rig.work.clock.now())
-    assert {matter.what for matter in matters} <= {What.NOTIFICATIONS_FAILING}
+    assert {matter.what for matter in matters} <= {IssueKind.NOTIFICATIONS_FAILING}
     return [(matter.vpd, matter.code, matter.number) for matter in matters]
 
 
@@ -167,7 +167,7 @@ async def test_a_failure_ends_with_a_successful_test_or_when_the_recipient_is_re
     assert await list_failing(rig) == [("991", "REFUSED", 2)]
     del mailbox.replies[GOOD]
     reason = "recipient 2: the mail server answered 550 to the address"
-    assert await rig.desk.test("991") == [{"place": "notify.0 (mail)", "sent": False, "reason": reason}]
+    assert await rig.desk.test_channels("991") == [{"place": "notify.0 (mail)", "sent": False, "reason": reason}]
     assert await list_failing(rig) == [("991", "REFUSED", 1)]
     rig.configure({"mail": [GOOD]}, mail=mailbox.settings)
     assert await list_failing(rig) == []
@@ -175,7 +175,7 @@ async def test_a_failure_ends_with_a_successful_test_or_when_the_recipient_is_re
 
 async def test_each_channel_of_a_test_has_its_own_result(rig, webhook):
     rig.configure(webhook, {"mail": [GOOD]})
-    first, second = await rig.desk.test("991")
+    first, second = await rig.desk.test_channels("991")
     assert first == {"place": "notify.0 (webhook)", "sent": True, "reason": ""}
     assert (second["sent"], second["reason"]) == (False, "'console.mail' is needed before anybody can get mail")
 
@@ -233,7 +233,7 @@ async def test_the_hosting_team_is_alerted_to_a_removed_trust_whose_issues_are_n
     await rig.advance()
     await rig.advance(minutes=11)
     rig.configure({"mail": [GOOD], "summary": ""}, others=(), **console)
-    rig.issues["ingest"], rig.own_issues = [], [Matter("992", What.TRUST_REMOVED, 1)]
+    rig.issues["ingest"], rig.own_issues = [], [Issue("992", IssueKind.TRUST_REMOVED, 1)]
     for _ in range(3):
         await rig.advance(minutes=11)
     rig.own_issues = []
@@ -269,7 +269,7 @@ async def test_an_acknowledged_issue_is_not_called_resolved(rig, mailbox):
     await rig.advance()
     await rig.advance(minutes=11)
     async with rig.work.engine.begin() as connection:
-        silent = Matter("991", What.FEED_SILENT, 1)
+        silent = Issue("991", IssueKind.FEED_SILENT, 1)
         await acknowledge(connection, [silent], silent.what, None, "a.nother", "planned outage", MORNING)
     await rig.advance(minutes=1)
     _, ending = mailbox.received_by(GOOD)

@@ -6,12 +6,12 @@ from datetime import date, datetime, timedelta
 import httpx2
 import pytest
 
-from esrbridge.console import pages_within
+from esrbridge.console import create_console_app
 from esrbridge.embedded import STATE
 from esrbridge.once import log_file
 from services.console.needs import past
 from services.console.web.access.demo import DemoAccounts
-from shared.attention.matters import Matter, What
+from shared.attention.matters import Issue, IssueKind
 from shared.clock import LONDON
 from shared.contracts.ingest import FeedDay
 from tests.e2e.trusts import act, later, open_trust, put
@@ -28,34 +28,34 @@ async def connection(module_database, passwords):
 
 
 async def test_a_night_ends_at_noon_and_is_as_bad_as_its_worst_issue(connection) -> None:
-    await past.note(connection, [Matter("991", What.FILE_LATE, 1)], MORNING - timedelta(hours=8))
-    await past.note(connection, [Matter("991", What.MATCHES, 9)], MORNING)
-    await past.note(connection, [Matter("991", What.MATCHES, 2)], MORNING + timedelta(hours=4))
-    await past.note(connection, [Matter("991", What.SUSPENSIONS, 3)], NOON + timedelta(hours=1))
-    today, last, before, *_ = (await past.nights(connection, ["991"], APPLIED, NOON + timedelta(hours=1)))["991"]
+    await past.record_night_issues(connection, [Issue("991", IssueKind.FILE_LATE, 1)], MORNING - timedelta(hours=8))
+    await past.record_night_issues(connection, [Issue("991", IssueKind.MATCHES, 9)], MORNING)
+    await past.record_night_issues(connection, [Issue("991", IssueKind.MATCHES, 2)], MORNING + timedelta(hours=4))
+    await past.record_night_issues(connection, [Issue("991", IssueKind.SUSPENSIONS, 3)], NOON + timedelta(hours=1))
+    today, last, before, *_ = (await past.list_nights(connection, ["991"], APPLIED, NOON + timedelta(hours=1)))["991"]
     assert (today.day, today.state) == (date(2026, 3, 5), "act")
     assert (last.day, last.state) == (date(2026, 3, 4), "see")
-    assert {(matter.what, matter.number) for matter in last.matters} == {(What.FILE_LATE, 1), (What.MATCHES, 9)}
+    assert {(matter.what, matter.number) for matter in last.matters} == {(IssueKind.FILE_LATE, 1), (IssueKind.MATCHES, 9)}
     assert before.state == "idle"
 
 
 async def test_a_night_was_well_only_if_its_file_was_applied(connection) -> None:
-    nights = await past.nights(connection, ["991", "992"], APPLIED, MORNING)
+    nights = await past.list_nights(connection, ["991", "992"], APPLIED, MORNING)
     assert [nights[vpd][0].state for vpd in ("991", "992")] == ["good", "idle"]
-    assert (await past.nights(connection, ["991"], None, MORNING))["991"][0].state == "unknown"
+    assert (await past.list_nights(connection, ["991"], None, MORNING))["991"][0].state == "unknown"
 
 
 async def test_a_short_outage_spoils_no_night(connection) -> None:
-    outage = Matter("991", What.LMS_WAITS, 1, "LMS_UNAVAILABLE", MORNING - timedelta(minutes=30))
-    await past.note(connection, [outage], MORNING)
-    assert (await past.nights(connection, ["991"], APPLIED, MORNING))["991"][0].state == "good"
-    await past.note(connection, [outage], MORNING + timedelta(minutes=30))
-    assert (await past.nights(connection, ["991"], APPLIED, MORNING))["991"][0].state == "act"
+    outage = Issue("991", IssueKind.LMS_WAITS, 1, "LMS_UNAVAILABLE", MORNING - timedelta(minutes=30))
+    await past.record_night_issues(connection, [outage], MORNING)
+    assert (await past.list_nights(connection, ["991"], APPLIED, MORNING))["991"][0].state == "good"
+    await past.record_night_issues(connection, [outage], MORNING + timedelta(minutes=30))
+    assert (await past.list_nights(connection, ["991"], APPLIED, MORNING))["991"][0].state == "act"
 
 
 async def read_grid(trust) -> list[str]:
     """Return the states on the page *Last night*, the oldest first."""
-    pages = pages_within(trust.bridge, trust.clock, DemoAccounts(trust.bridge.config, "a password"))
+    pages = create_console_app(trust.bridge, trust.clock, DemoAccounts(trust.bridge.config, "a password"))
     async with httpx2.AsyncClient(transport=httpx2.ASGITransport(pages), base_url="http://console") as browser:
         [csrf] = re.findall(r'name="csrf" value="([^"]+)"', (await browser.get("/sign-in")).text)
         await browser.post("/sign-in", data={"csrf": csrf, "account": "operator", "password": "a password"})

@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
 from services.ingest import attention, figures
-from shared.attention.matters import What
+from shared.attention.matters import IssueKind
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from shared.metrics.snapshot import FILES, LINES, TRUSTS
@@ -45,8 +45,8 @@ async def alarm(connection: AsyncConnection, kind: str, subject: str) -> None:
     await connection.execute(text("INSERT INTO ingest.alarms VALUES ('991', :kind, :subject, :now)"), said)
 
 
-async def told(connection: AsyncConnection) -> set[tuple[What, int, str]]:
-    found = await attention.matters(connection, TRUSTS_SERVED, NOW)
+async def told(connection: AsyncConnection) -> set[tuple[IssueKind, int, str]]:
+    found = await attention.find_issues(connection, TRUSTS_SERVED, NOW)
     assert {one.vpd for one in found} <= {"991"}
     return {(one.what, one.number, one.code) for one in found}
 
@@ -58,9 +58,9 @@ async def test_files_that_are_held_refused_or_lost_need_somebody(connection: Asy
     await came(connection, "ready", "F019", 4)
     await came(connection, "complete", "", 6)
     assert await told(connection) == {
-        (What.FILE_HELD, 2, "F006"), (What.FILE_QUARANTINED, 1, "F002"), (What.FILE_LOST, 1, "F019")
+        (IssueKind.FILE_HELD, 2, "F006"), (IssueKind.FILE_QUARANTINED, 1, "F002"), (IssueKind.FILE_LOST, 1, "F019")
     }  # fmt: skip
-    [held] = [one for one in await attention.matters(connection, TRUSTS_SERVED, NOW) if one.what is What.FILE_HELD]
+    [held] = [one for one in await attention.find_issues(connection, TRUSTS_SERVED, NOW) if one.what is IssueKind.FILE_HELD]
     assert held.since == NOW - timedelta(hours=3)
 
 
@@ -77,7 +77,7 @@ async def test_a_file_at_work_needs_somebody_when_it_has_stood_still_for_an_hour
     await came(connection, "split", "", 5, last_turn=datetime.now(UTC) - timedelta(minutes=50))
     assert await told(connection) == set()
     await connection.execute(text("UPDATE ingest.files SET last_turn = now() - interval '61 minutes'"))
-    assert await told(connection) == {(What.FILE_STUCK, 1, "")}
+    assert await told(connection) == {(IssueKind.FILE_STUCK, 1, "")}
 
 
 async def test_a_day_whose_file_has_not_come_needs_somebody_until_a_newer_one_comes(
@@ -86,9 +86,9 @@ async def test_a_day_whose_file_has_not_come_needs_somebody_until_a_newer_one_co
     await came(connection, "complete", "", 48)
     await alarm(connection, "late", f"{NOW - timedelta(days=1):%Y-%m-%d}")
     await alarm(connection, "late", f"{NOW:%Y-%m-%d}")
-    assert await told(connection) == {(What.FILE_LATE, 2, "")}
+    assert await told(connection) == {(IssueKind.FILE_LATE, 2, "")}
     await came(connection, "complete", "", 24)
-    assert await told(connection) == {(What.FILE_LATE, 1, "")}
+    assert await told(connection) == {(IssueKind.FILE_LATE, 1, "")}
     await came(connection, "complete")
     assert await told(connection) == set()
 
@@ -96,7 +96,7 @@ async def test_a_day_whose_file_has_not_come_needs_somebody_until_a_newer_one_co
 async def test_a_silent_feed_needs_somebody_until_it_is_heard_again(connection: AsyncConnection) -> None:
     await came(connection, "complete", "", 80)
     await alarm(connection, "silent", (NOW - timedelta(hours=79)).replace(tzinfo=None).isoformat())
-    assert await told(connection) == {(What.FEED_SILENT, 1, "")}
+    assert await told(connection) == {(IssueKind.FEED_SILENT, 1, "")}
     await came(connection, "complete")
     assert await told(connection) == set()
 
@@ -105,7 +105,7 @@ async def test_a_night_is_told_by_files_and_lines_and_names_every_trust(connecti
     await came(connection, "complete", "", 3, records=10, fates='{"16": 9, "96": 1}')
     await came(connection, "splitting", "", 2, records=7, fates='{"16": 3}')
     await came(connection, "complete", "", 30, records=50)
-    read = await figures.read(connection, TRUSTS_SERVED, NOW)
+    read = await figures.read_metrics(connection, TRUSTS_SERVED, NOW)
     assert read[TRUSTS] == {("991", "Fern Valley"): 1, ("992", ""): 1}
     assert read[FILES] == {("991", "complete"): 1, ("991", "splitting"): 1}
     assert {key[1]: number for key, number in read[LINES].items() if number} == {

@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 from sqlalchemy import text
 
-from services.ingest.source import Line, Place
+from services.ingest.source import SourceLine, FileOffset
 from services.ingest.splitting import files as splitter
-from services.ingest.splitting.bundling import SIZE, Bundling
-from services.ingest.splitting.stalled import Stalled
-from services.ingest.splitting.turns import BUNDLED, Turn
-from shared.bundles.bundle import decode
+from services.ingest.splitting.bundling import BUNDLE_SIZE, Bundler
+from services.ingest.splitting.stalled import StalledFileMonitor
+from services.ingest.splitting.turns import BUNDLED_LIMIT_FACTOR, SplitLease
+from shared.bundles.bundle import decode_bundle
 from shared.db.engine import make_engine
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.tracing.tracer import TRACER
@@ -25,7 +25,7 @@ from tests.support.waiting import eventually
 
 __all__ = ["ingest"]
 
-TURN = Turn("991", "F.DAT", "", "esr", "feed", 7, 10, Place(), 0, datetime.now(UTC), bundled=True)
+TURN = SplitLease("991", "F.DAT", "", "esr", "feed", 7, 10, FileOffset(), 0, datetime.now(UTC), bundled=True)
 
 
 async def let_in_bundled(ingest: Ingest, records: int) -> None:
@@ -35,11 +35,11 @@ async def let_in_bundled(ingest: Ingest, records: int) -> None:
 
 
 async def test_every_record_travels_in_a_bundle_once(ingest: Ingest) -> None:
-    await let_in_bundled(ingest, 3 * SIZE + 7)
+    await let_in_bundled(ingest, 3 * BUNDLE_SIZE + 7)
     await ingest.splitter().run()
-    bundles = [decode(one.body) for one in ingest.broker.bundles]
-    assert sorted(line for one in bundles for line in one.line) == list(range(1, 3 * SIZE + 8))
-    assert max(len(one.line) for one in bundles) == SIZE
+    bundles = [decode_bundle(one.body) for one in ingest.broker.bundles]
+    assert sorted(line for one in bundles for line in one.line) == list(range(1, 3 * BUNDLE_SIZE + 8))
+    assert max(len(one.line) for one in bundles) == BUNDLE_SIZE
     assert {one.type for one in ingest.broker.bundles} == {"people.bundles"}
     assert ingest.broker.records == []
 
@@ -47,22 +47,22 @@ async def test_every_record_travels_in_a_bundle_once(ingest: Ingest) -> None:
 async def test_more_of_them_may_be_on_their_way_than_of_other_files(
     ingest: Ingest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(splitter, "IN_FLIGHT", 100)
+    monkeypatch.setattr(splitter, "MAX_IN_FLIGHT", 100)
     await let_in_bundled(ingest, 1000)
-    assert await ingest.splitter().run() == 100 * BUNDLED
+    assert await ingest.splitter().run() == 100 * BUNDLED_LIMIT_FACTOR
 
 
 async def test_the_records_of_one_that_stalls_are_sent_again_one_by_one(ingest: Ingest) -> None:
     await let_in_bundled(ingest, 10)
     await ingest.splitter().run()
     await ingest.change(LONG_AGO)
-    assert await Stalled(ingest.work, ingest.broker).run() == 1
+    assert await StalledFileMonitor(ingest.work, ingest.broker).run() == 1
     await ingest.splitter().run()
     assert ingest.sent() == list(range(1, 11))
 
 
-def line(type_: str, **fields: str) -> Line:
-    return Line(1, type_, fields, Place())
+def line(type_: str, **fields: str) -> SourceLine:
+    return SourceLine(1, type_, fields, FileOffset())
 
 
 @pytest.mark.parametrize(
@@ -73,17 +73,17 @@ def line(type_: str, **fields: str) -> Line:
         pytest.param(line("confirmation.upsert", confirmation_id="1"), id="of a service that takes no bundles"),
     ],
 )
-def test_a_record_travels_by_itself(one: Line) -> None:
-    bundling = Bundling(TURN, 0)
+def test_a_record_travels_by_itself(one: SourceLine) -> None:
+    bundling = Bundler(TURN, 0)
     assert not bundling.add(one)
-    assert bundling.take() == []
+    assert bundling.flush() == []
 
 
 def test_a_record_travels_by_itself_when_its_trace_is_kept(monkeypatch: pytest.MonkeyPatch) -> None:
     person = line("person.upsert", person_id="1")
-    assert Bundling(TURN, 0).add(person)
-    monkeypatch.setattr(TRACER, "_kept", 2**64)
-    assert not Bundling(TURN, 0).add(person)
+    assert Bundler(TURN, 0).add(person)
+    monkeypatch.setattr(TRACER, "_sample_threshold", 2**64)
+    assert not Bundler(TURN, 0).add(person)
 
 
 @pytest.mark.parametrize(("every_record", "records", "bundles"), [(False, 6, 1), (True, 12, 0)])

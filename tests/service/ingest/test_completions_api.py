@@ -18,13 +18,13 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
 from services.competency import store as competency
-from services.ingest.lms.api import LONGEST_BODY
-from services.ingest.lms.batch import MOST
+from services.ingest.lms.api import MAX_BODY_BYTES
+from services.ingest.lms.batch import MAX_BATCH_RECORDS
 from services.ingest.schema import FILES, LINE_CODES
 from shared.accounting import Fate
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
-from shared.db.ledger import Ledger
+from shared.db.ledger import OutcomeLedger
 from tests.integration.faulty_network import Network
 from tests.service.conftest import Serve
 from tests.service.harness import Running, running
@@ -255,7 +255,7 @@ async def test_a_completion_without_fate_yet_is_pending_and_one_given_up_tells_i
         assert (first["fate"], first["rule"], first["reason"]) == ("pending", "pending", "not handled yet")
         name = f"api-{said['receipt']}.csv"
         async with rows("ingest") as connection:
-            await Ledger("ingest").decide(connection, [(("916", name), 3, Fate.DEAD_LETTERED)])
+            await OutcomeLedger("ingest").decide(connection, [(("916", name), 3, Fate.DEAD_LETTERED)])
             await connection.execute(insert(LINE_CODES).values(vpd="916", file=name, line=3, code="R902"))
         [_, second] = (await get(running, said["status_url"]))["completions"]
     assert (second["fate"], second["code"]) == ("dead_lettered", "R902")
@@ -286,8 +286,8 @@ async def test_a_receipt_belongs_to_its_trust(serve: Serve) -> None:
 
 async def test_the_most_a_batch_may_have_is_taken(serve: Serve) -> None:
     async with serve("ingest") as running:
-        said = await post(running, "920", *(item("920", number) for number in range(MOST)))
-    assert said["records"] == MOST
+        said = await post(running, "920", *(item("920", number) for number in range(MAX_BATCH_RECORDS)))
+    assert said["records"] == MAX_BATCH_RECORDS
 
 
 # --- refused ----------------------------------------------------------------------------------------------------
@@ -355,25 +355,25 @@ async def test_a_trust_that_is_not_served_is_404_and_a_stranger_is_401(serve: Se
 
 async def endless(read: list[int]) -> AsyncIterator[bytes]:
     """A body ten times as long as any may be, that says nothing of its length."""
-    for _ in range(10 * LONGEST_BODY // 65536):
+    for _ in range(10 * MAX_BODY_BYTES // 65536):
         read.append(65536)
         yield b" " * 65536
 
 
 async def test_too_large_a_request_is_413_before_it_is_read_to_its_end(serve: Serve, tmp_path: Path) -> None:
     async with serve("ingest") as running:
-        items = [item("921", number) for number in range(MOST + 1)]
-        assert str(MOST) in (await post(running, "921", *items, status=413))["detail"]
+        items = [item("921", number) for number in range(MAX_BATCH_RECORDS + 1)]
+        assert str(MAX_BATCH_RECORDS) in (await post(running, "921", *items, status=413))["detail"]
         path = "/v1/trusts/921/completions"
-        whole = await running.client.post(path, content=b" " * (LONGEST_BODY + 1))
+        whole = await running.client.post(path, content=b" " * (MAX_BODY_BYTES + 1))
         assert whole.status_code == 413
-        padded = msgspec.json.encode({"completions": [item("921", 1)]}).ljust(LONGEST_BODY)
+        padded = msgspec.json.encode({"completions": [item("921", 1)]}).ljust(MAX_BODY_BYTES)
         await nothing_taken(running, "921", tmp_path)
         assert (await running.client.post(path, content=padded)).status_code == 202
         read: list[int] = []
         answer = await running.client.post(path, content=endless(read))
         assert answer.status_code == 413
-        assert sum(read) < 2 * LONGEST_BODY
+        assert sum(read) < 2 * MAX_BODY_BYTES
 
 
 # --- when something dies or is away -----------------------------------------------------------------------------

@@ -15,12 +15,12 @@ from esrbridge.embedded import as_role
 from services.ingest import schema
 from services.ingest.api import make_router
 from services.ingest.arrival.archive import Archive
-from services.ingest.listing import place_of
-from services.ingest.towards_esr.requests import Requests
+from services.ingest.listing import cursor_for
+from services.ingest.towards_esr.requests import FullFileRequester
 from shared.choices import FileStatus
 from shared.clock import FixedClock
-from shared.db.engine import Reader, make_engine
-from shared.db.unit import Work
+from shared.db.engine import TrustReader, make_engine
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 
 HERE = "/v1/trusts/993/files"
@@ -42,10 +42,10 @@ class Files:
 
     def __init__(self, engine: AsyncEngine, folder: Path) -> None:
         self._engine = engine
-        work = Work("ingest", engine, MemoryBroker(), FixedClock(FIRST))
+        work = UnitOfWorkFactory("ingest", engine, MemoryBroker(), FixedClock(FIRST))
         app = FastAPI()
         app.include_router(
-            make_router(Reader(engine, "ingest"), work, Requests(work, {}, folder), Archive(folder).path)
+            make_router(TrustReader(engine, "ingest"), work, FullFileRequester(work, {}, folder), Archive(folder).path)
         )
         self.client = httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://ingest")
 
@@ -83,7 +83,7 @@ async def test_pages_tell_of_every_file_once_the_newest_first_also_of_those_that
     await ingest.came(*many, row("file-000.DAT", 0, "quarantined", sha256="1" * 64), row("theirs.DAT", 5, vpd="994"))
     seen: list[Row] = []
     for _ in range(8):
-        seen += await ingest.page(limit=8, after=place_of(seen[-1]) if seen else "")
+        seen += await ingest.page(limit=8, after=cursor_for(seen[-1]) if seen else "")
     assert len(seen) == 61
     places = [(one["received_at"], one["name"], one["sha256"]) for one in seen]
     assert places == sorted(set(places), reverse=True)
@@ -95,8 +95,8 @@ async def test_from_any_place_the_list_goes_on_both_ways(ingest: Files) -> None:
     await ingest.came(*(row(f"file-{number}.DAT", number) for number in range(9)))
     (fifth,) = (await ingest.page(limit=5))[-1:]
     assert fifth["name"] == "file-4.DAT"
-    assert await ingest.names(after=place_of(fifth), limit=2) == ["file-3.DAT", "file-2.DAT"]
-    assert await ingest.names(before=place_of(fifth), limit=2) == ["file-6.DAT", "file-5.DAT"]
+    assert await ingest.names(after=cursor_for(fifth), limit=2) == ["file-3.DAT", "file-2.DAT"]
+    assert await ingest.names(before=cursor_for(fifth), limit=2) == ["file-6.DAT", "file-5.DAT"]
 
 
 async def test_files_of_a_status_and_those_that_are_not_settled_are_asked_for_as_such(ingest: Files) -> None:

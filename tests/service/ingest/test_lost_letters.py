@@ -9,7 +9,7 @@ from sqlalchemy import select
 
 from esrbridge.embedded import STATE
 from esrbridge.once import log_file
-from services.console.dead_letters.actions import Operator
+from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.schema import LETTERS
 from services.people import handlers as people_handlers
 from shared.errors import RecordError
@@ -34,7 +34,7 @@ async def trust(tmp_path, monkeypatch) -> AsyncIterator[Trust]:
         await handle(self, messages)
 
     monkeypatch.setattr(people_handlers.PeopleHandlers, "on_records", refuse_one_person)
-    monkeypatch.setattr(retelling, "PAGE", 2)
+    monkeypatch.setattr(retelling, "PAGE_SIZE", 2)
     (tmp_path / STATE).mkdir()
     with log_file(tmp_path):
         async with open_trust(tmp_path, VPD) as opened:
@@ -66,7 +66,7 @@ async def read_letters(trust: Trust):
 
 
 async def republish(trust: Trust):
-    await trust.bridge.components["ingest"].retelling.ask(VPD, "test", "the broker was emptied")
+    await trust.bridge.components["ingest"].retelling.request(VPD, "test", "the broker was emptied")
     return await trust.night()
 
 
@@ -78,7 +78,7 @@ async def test_every_dead_lettered_line_gets_its_dead_letter_back(trust: Trust) 
     report = await republish(trust)
 
     letters = await read_letters(trust)
-    lost.sort(key=lambda message: message.line)
+    lost.classify(key=lambda message: message.line)
     assert [(row.id, row.queue, row.code, row.line) for row in letters] == [
         (message.message_id, message.queue, message.code, message.line) for message in lost
     ]
@@ -95,7 +95,7 @@ async def test_every_dead_lettered_line_gets_its_dead_letter_back(trust: Trust) 
 async def test_dead_letters_that_were_not_lost_stay_as_they_are(trust: Trust) -> None:
     await trust.night()
     discarded, corrected, *_ = await read_letters(trust)
-    operator = Operator(trust.bridge.components["console"].work, "test")
+    operator = DeadLetterCommands(trust.bridge.components["console"].work, "test")
     await operator.discard(VPD, discarded.id, "a test record")
     await operator.edit(VPD, corrected.id, {"date_of_birth": "1970-01-01"}, "typing error")
     await operator.replay(VPD, corrected.id, "corrected")

@@ -28,14 +28,14 @@ from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.config.lms import LmsSettings
 from shared.db.engine import make_engine
-from shared.db.unit import Work
-from shared.lms.files import own_profile, read_completions
+from shared.db.unit import UnitOfWorkFactory
+from shared.lms.files import native_profile, read_completions
 from shared.lms.products.moodle import reader as moodle_reader
 from shared.lms.products.moodle import report as moodle_report
 from shared.lms.products.moodle.product import Moodle
 from shared.lms.products.moodle.settings import MoodleCompletions, MoodleSettings
 from shared.messaging.memory import MemoryBroker
-from shared.transport.rounds import Pace
+from shared.transport.rounds import PollSettings
 
 START = int(datetime(2026, 3, 3, 6, tzinfo=UTC).timestamp())
 HOUR, DAY = 3600, 86400
@@ -83,7 +83,7 @@ class Desk:
         found = []
         for row in rows:
             assert (row.origin, row.status, row.name.startswith("moodle-")) == ("lms", "received", True)
-            for one in read_completions(self.archive.path(wanted, row.sha256), own_profile(), wanted):
+            for one in read_completions(self.archive.path(wanted, row.sha256), native_profile(), wanted):
                 assert one.faults == ()
                 moment = datetime.fromisoformat(one.fields["completed_at"])
                 person = one.fields["user_idnumber"].removeprefix(f"{wanted}-")
@@ -99,7 +99,7 @@ class Desk:
 
     def learn(self, user: int, course: int) -> int:
         """Let an enrolled learner do the course's activity now; return the second."""
-        self.site.courses.do(course, user)
+        self.site.courses.complete_activity(course, user)
         return self.now.seconds
 
     def calls(self, function: str) -> int:
@@ -144,8 +144,8 @@ def desk(engine: AsyncEngine, tmp_path: Path) -> Desk:
             moodle=MoodleSettings(completions=settings),
         )
         trusts = [TrustConfig(vpd="999", lms=lms).model_copy(update={"vpd": one}) for one in vpds or (vpd,)]
-        work = Work("ingest", engine, MemoryBroker(), Clock(now))
-        return FeedPoller(work, trusts, archive.path, Moodle.feeds[0], pace=Pace(clock=now), transport=way)
+        work = UnitOfWorkFactory("ingest", engine, MemoryBroker(), Clock(now))
+        return FeedPoller(work, trusts, archive.path, Moodle.feeds[0], pace=PollSettings(clock=now), transport=way)
 
     fire, moving = courses
     return Desk(site, make(), make, engine, archive, vpd, now, users, fire, moving, report)
@@ -193,26 +193,26 @@ async def test_it_is_not_read_before_its_time(desk: Desk) -> None:
 
 async def test_a_completion_that_surfaces_late_with_an_older_time_is_found_by_the_overlap(desk: Desk) -> None:
     late = learner(desk.site, f"{desk.vpd}-9")
-    desk.site.courses.do(desk.fire, late)
+    desk.site.courses.complete_activity(desk.fire, late)
     second = desk.now.seconds
     await desk.read(later=DAY)
     desk.site.courses.enrol(desk.fire, late)
-    desk.site.courses.cron()
+    desk.site.courses.run_cron()
     assert await desk.read(later=DAY) == 0
-    desk.site.courses.cron()
+    desk.site.courses.run_cron()
     assert await desk.read(later=DAY) == 1
     assert await desk.taken() == [("9", "FIRE", second)]
 
 
 async def test_one_that_is_older_than_the_overlap_is_found_by_the_full_read(desk: Desk) -> None:
     late = learner(desk.site, f"{desk.vpd}-9")
-    desk.site.courses.do(desk.fire, late)
+    desk.site.courses.complete_activity(desk.fire, late)
     second = desk.now.seconds
     desk.reader = desk.make(overlap_days=1, full_read_days=7)
     await desk.read(later=3 * DAY)
     desk.site.courses.enrol(desk.fire, late)
-    desk.site.courses.cron()
-    desk.site.courses.cron()
+    desk.site.courses.run_cron()
+    desk.site.courses.run_cron()
     assert await desk.read(later=DAY) == 0
     assert await desk.read(later=7 * DAY) == 1
     assert await desk.taken() == [("9", "FIRE", second)]
@@ -225,7 +225,7 @@ async def test_only_people_of_the_trust_and_courses_with_an_idnumber_are_told_an
         for course in (desk.fire, nameless):
             desk.site.courses.enrol(course, user)
             desk.site.courses.enrol(course, user, "cohort")
-            desk.site.courses.do(course, user)
+            desk.site.courses.complete_activity(course, user)
     desk.site.courses.enrol(desk.moving)
     await desk.read(later=HOUR)
     assert await desk.taken() == [("1", "FIRE", START)]
@@ -234,7 +234,7 @@ async def test_only_people_of_the_trust_and_courses_with_an_idnumber_are_told_an
 async def test_what_was_handed_in_stays_when_somebody_leaves_the_course(desk: Desk) -> None:
     second = desk.learn(desk.users[0], desk.fire)
     await desk.read(later=HOUR)
-    desk.site.courses.leave(desk.fire, desk.users[0])
+    desk.site.courses.unenrol(desk.fire, desk.users[0])
     assert await desk.read(later=8 * DAY) == 0
     desk.site.courses.enrol(desk.fire, desk.users[0])
     assert await desk.read(later=8 * DAY) == 0
@@ -313,13 +313,13 @@ async def test_a_course_that_needs_any_one_activity_keeps_the_time_of_the_first(
     desk.site.courses.enrol(either, desk.users[0])
     second = desk.learn(desk.users[0], either)
     desk.now.seconds += HOUR
-    desk.site.courses.do(either, desk.users[0], 2)
+    desk.site.courses.complete_activity(either, desk.users[0], 2)
     await desk.read(later=HOUR)
     assert await desk.taken() == [("1", "EITHER", second)]
 
 
 async def test_a_report_longer_than_a_page_is_read_in_parts(desk: Desk, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(moodle_report, "PAGE", 2)
+    monkeypatch.setattr(moodle_report, "PAGE_SIZE", 2)
     told = []
     for number in range(3):
         desk.now.seconds += number * HOUR
@@ -346,13 +346,13 @@ async def test_a_long_first_read_comes_in_several_files_and_visits(desk: Desk, m
 
 async def test_a_filter_the_report_does_not_have_is_noticed_before_anything_is_taken(desk: Desk) -> None:
     desk.learn(desk.users[0], desk.fire)
-    desk.site.reports.change(desk.report, [])
+    desk.site.reports.set_filters(desk.report, [])
     with capture_logs() as logs:
         await desk.read(later=HOUR)
     assert await desk.taken() == []
     assert desk.reader.get_waiting() == {f"{desk.vpd}/moodle": "LMS_MISCONFIGURED"}
     assert "filter-missing" in logs[-1]["error"]
-    desk.site.reports.change(desk.report, [moodle_report._TIME])
+    desk.site.reports.set_filters(desk.report, [moodle_report._TIME])
     assert await desk.read(later=HOUR) == 1
     assert desk.reader.get_waiting() == {}
 
@@ -398,7 +398,7 @@ async def test_a_file_that_cannot_be_kept_is_handed_in_later_and_not_forgotten(
         raise OSError(28, "No space left on device")
 
     with monkeypatch.context() as broken:
-        broken.setattr(keeping, "put_file", full)
+        broken.setattr(keeping, "write_atomically", full)
         with pytest.raises(OSError, match="No space"):
             await desk.read(later=HOUR)
     assert await desk.taken() == []
@@ -414,7 +414,7 @@ async def test_a_process_that_dies_after_the_file_brings_it_once(desk: Desk, mon
         raise RuntimeError("dead")
 
     with monkeypatch.context() as broken:
-        broken.setattr(moodle_ledger, "note_read", die)
+        broken.setattr(moodle_ledger, "save_progress", die)
         with pytest.raises(RuntimeError):
             await desk.read(later=HOUR)
     desk.reader = desk.make()
@@ -449,7 +449,7 @@ async def test_over_weeks_of_learning_all_that_the_site_holds_came_in_exactly_on
         person, course = chance.choice(sorted(people)), chance.choice(courses)
         match chance.choice(("do", "do", "enrol", "cron", "read", "cohort")):
             case "do" if (person, course) not in done:
-                desk.site.courses.do(course, people[person])
+                desk.site.courses.complete_activity(course, people[person])
                 done.add((person, course))
                 expected.add((person, names[course], desk.now.seconds))
             case "enrol":
@@ -457,14 +457,14 @@ async def test_over_weeks_of_learning_all_that_the_site_holds_came_in_exactly_on
             case "cohort":
                 desk.site.courses.enrol(course, people[person], "cohort")
             case "cron":
-                desk.site.courses.cron()
+                desk.site.courses.run_cron()
             case "read":
                 await desk.read()
     for user in people.values():
         for course in courses:
             desk.site.courses.enrol(course, user)
     for _ in range(3):
-        desk.site.courses.cron()
+        desk.site.courses.run_cron()
     await desk.read(later=8 * DAY)
     taken = await desk.taken()
     dated = {(person, name, max(second, START + 5 * DAY)) if name == "DATED" else (person, name, second)

@@ -15,25 +15,25 @@ from shared import events
 from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.lms.products.moodle.product import Moodle
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
-from shared.transport.rounds import Pace
+from shared.transport.rounds import PollSettings
 from tests.service.console.web.rig import NOON
 
 
 @pytest.fixture
-async def work(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[tuple[Work, list[Message]]]:
+async def work(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[tuple[UnitOfWorkFactory, list[Message]]]:
     engine, told = make_engine(as_role(module_database, "ingest", passwords["ingest"]), name="test", pool=6), []
     broker = MemoryBroker(tap=told.append)
     await broker.start()
-    yield Work("ingest", engine, broker, FixedClock(NOON)), told
+    yield UnitOfWorkFactory("ingest", engine, broker, FixedClock(NOON)), told
     await engine.dispose()
 
 
 async def test_competencies_are_told_by_name_without_the_place_for_evidence(
-    work: tuple[Work, list[Message]], tmp_path: Path
+    work: tuple[UnitOfWorkFactory, list[Message]], tmp_path: Path
 ) -> None:
     site = SandboxMoodle(tmp_path / "moodle.sqlite")
     framework, other = (site.competencies.add_framework(name) for name in ("OURS", "OTHERS"))
@@ -47,7 +47,7 @@ async def test_competencies_are_told_by_name_without_the_place_for_evidence(
     trust, seconds = TrustConfig.model_validate({"vpd": "999", "lms": lms}), [0.0]
     way = httpx2.ASGITransport(create_app(site))
     reader = FeedPoller(
-        work[0], [trust], lambda *_: tmp_path, Moodle.feeds[1], pace=Pace(clock=lambda: seconds[0]), transport=way
+        work[0], [trust], lambda *_: tmp_path, Moodle.feeds[1], pace=PollSettings(clock=lambda: seconds[0]), transport=way
     )
 
     async def listed() -> list[list[str]]:

@@ -12,18 +12,18 @@ from sqlalchemy import select, text
 from esrbridge.embedded import as_role
 from sandbox.totara.certifications.file import UploadSettings
 from sandbox.totara.site import SandboxTotara
-from services.competency.reading import fact_of
+from services.competency.reading import parse_fact
 from services.ingest import store
-from services.ingest.lms.files import LmsFiles
+from services.ingest.lms.files import LmsFileSource
 from services.ingest.schema import FILES
 from services.ingest.splitting import reported
-from services.ingest.splitting.files import STEP, Splitter
+from services.ingest.splitting.files import CHUNK_RECORDS, FileSplitter
 from services.ingest.store import AnyRow
 from shared import records
 from shared.accounting import Fate
 from shared.clock import LONDON, FixedClock
 from shared.db.engine import make_engine
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.errors import BrokerRefusedError
 from shared.lms.files import load_lms_profile
 from shared.messaging.memory import MemoryBroker
@@ -66,13 +66,13 @@ class Broker(MemoryBroker):
 class Ingest:
     """The splitter of one trust's reports."""
 
-    def __init__(self, work: Work, folder: Path) -> None:
+    def __init__(self, work: UnitOfWorkFactory, folder: Path) -> None:
         self.work = work
         self.broker = Broker()
         work.outbox._broker = self.broker
         self._folder = folder
         self._number = 0
-        self.sources = {(vpd, "lms"): LmsFiles(CURRENT, vpd, {"history*": HISTORY}) for vpd in ("999", "998")}
+        self.sources = {(vpd, "lms"): LmsFileSource(CURRENT, vpd, {"history*": HISTORY}) for vpd in ("999", "998")}
 
     async def come(self, *rows: str, name: str = "report", vpd: str = "999", heading: str = HEADING) -> str:
         """Let a report in, as the judge does; return its name."""
@@ -97,13 +97,13 @@ class Ingest:
 
     async def split(self) -> None:
         """Let turns pass until nothing is left to send."""
-        splitter = Splitter(self.work, self.broker, self.sources, lambda _, name: self._folder / name, 60.0)
+        splitter = FileSplitter(self.work, self.broker, self.sources, lambda _, name: self._folder / name, 60.0)
         while await splitter.run():
             pass
 
     async def start_over(self) -> None:
         """What happens when the broker has forgotten what it held."""
-        await Splitter(self.work, self.broker, self.sources, lambda _, name: self._folder / name, 60.0).start_over()
+        await FileSplitter(self.work, self.broker, self.sources, lambda _, name: self._folder / name, 60.0).start_over()
 
     async def night(self, *rows: str, name: str = "report", vpd: str = "999") -> list[dict[str, str]]:
         """Bring a report and return what was told of it."""
@@ -127,7 +127,7 @@ class Ingest:
 @pytest.fixture
 async def ingest(database: str, passwords: Mapping[str, str], tmp_path: Path) -> AsyncIterator[Ingest]:
     engine = make_engine(as_role(database, "ingest", passwords["ingest"]), name="test")
-    work = Work("ingest", engine, Broker(), FixedClock(datetime.fromisoformat("2026-03-02T06:00")))
+    work = UnitOfWorkFactory("ingest", engine, Broker(), FixedClock(datetime.fromisoformat("2026-03-02T06:00")))
     try:
         yield Ingest(work, tmp_path)
     finally:
@@ -196,7 +196,7 @@ async def test_who_is_in_the_report_no_more_is_told_of_once_without_a_line(inges
     assert msgspec.json.decode(gone.body) == {
         "user_idnumber": "999-2", "certification_idnumber": "FIRE", "status": "gone",
     }  # fmt: skip
-    fact = fact_of(records.decode(gone))
+    fact = parse_fact(records.decode(gone))
     assert (fact.key, fact.slice, fact.owner, fact.version.order) == ("999-2|FIRE", "", "2", (2, 0))
     assert await ingest.night(FERN) == []
     assert [one["status"] for one in await ingest.night(FERN, ROWAN)] == ["assigned"]  # and is told when they are back
@@ -210,7 +210,7 @@ async def test_an_empty_report_says_that_the_few_there_were_are_gone(ingest: Ing
 async def test_a_report_that_leaves_out_many_is_believed_when_the_next_one_does_so_too(
     ingest: Ingest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(reported, "FEW", 1)
+    monkeypatch.setattr(reported, "MAX_REMOVED_ROWS", 1)
     rows = [f"999-{number},FIRE,Assigned,," for number in range(6)]
     await ingest.night(*rows)
     assert await ingest.night(*rows[:3]) == []  # cut short
@@ -300,8 +300,8 @@ async def test_reports_that_lie_side_by_side_are_taken_in_the_order_they_were_wr
     async with ingest.work.engine.begin() as connection:
         for name, mtime in (("A", 3), ("B", 1), ("C", 2)):
             arrival = store.Arrival("999", name, name, "lms", 1, mtime)
-            assert await store.add(connection, arrival, ingest.work.clock.now()) == store.NEW
-        assert [row.name for row in await store.unchecked(connection, ["999"])] == ["B", "C", "A"]
+            assert await store.add_arrival(connection, arrival, ingest.work.clock.now()) == store.NEW
+        assert [row.name for row in await store.list_unchecked(connection, ["999"])] == ["B", "C", "A"]
 
 
 async def test_years_in_totara_are_told_state_by_state_and_each_once(ingest: Ingest, tmp_path: Path) -> None:
@@ -363,4 +363,4 @@ async def test_a_report_of_110000_rows_that_says_the_same_publishes_no_message(i
     assert ingest.broker.take() == []
     assert await ingest.fates(name) == {Fate.UNCHANGED: 110_000}
     assert (await ingest.file(name)).status == "complete"
-    assert len(rows) > 100 * STEP
+    assert len(rows) > 100 * CHUNK_RECORDS

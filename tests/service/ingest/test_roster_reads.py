@@ -41,8 +41,8 @@ async def test_each_person_is_looked_up_once(ingest: AsyncConnection, gone: bool
     said: Mapping[str, object] = {"vpd": VPD, "many": MANY, "gone": gone}
     for statement in (HELD, SAID):
         await ingest.execute(text(statement), said)
-    absence = await roster.absence(ingest, VPD, "b")
-    assert (absence.absent, absence.held) == (MANY * gone, MANY)
+    absence = await roster.count_absent(ingest, VPD, "b")
+    assert (absence.absent, absence.total) == (MANY * gone, MANY)
     for statement in (roster._ABSENCE, roster._REMOVE):
         assert await most_rows(ingest, statement, {"vpd": VPD, "sha256": "b"}) <= MANY
-    assert (await roster.absence(ingest, VPD, "b")).held == MANY * (not gone)
+    assert (await roster.count_absent(ingest, VPD, "b")).total == MANY * (not gone)

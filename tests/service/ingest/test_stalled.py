@@ -3,7 +3,7 @@
 import pytest
 
 from services.ingest.splitting import files as splitter
-from services.ingest.splitting.stalled import Stalled
+from services.ingest.splitting.stalled import StalledFileMonitor
 from shared.messaging.message import Message
 from tests.service.ingest.test_turns import Ingest, ingest
 
@@ -23,10 +23,10 @@ async def split(ingest: Ingest) -> Ingest:
 
 
 async def test_a_file_whose_records_are_nowhere_is_sent_again_after_half_an_hour(split: Ingest) -> None:
-    stalled = Stalled(split.work, split.broker)
+    stalled = StalledFileMonitor(split.work, split.broker)
     assert await stalled.run() == 0
     await split.change(LONG_AGO)
-    assert await Stalled(split.work, split.broker).run() == 1
+    assert await StalledFileMonitor(split.work, split.broker).run() == 1
     await split.splitter().run()
     assert len(split.broker.records) == 20
 
@@ -34,13 +34,13 @@ async def test_a_file_whose_records_are_nowhere_is_sent_again_after_half_an_hour
 async def test_a_file_that_waits_for_room_as_what_was_sent_of_it_is_nowhere_is_sent_again(
     ingest: Ingest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(splitter, "IN_FLIGHT", 10)
+    monkeypatch.setattr(splitter, "MAX_IN_FLIGHT", 10)
     await ingest.broker.start()
     await ingest.let_in("lost", 50)
     await ingest.splitter().run()
     await ingest.change(LONG_AGO)
     assert await ingest.splitter().run() == 0
-    assert await Stalled(ingest.work, ingest.broker).run() == 1
+    assert await StalledFileMonitor(ingest.work, ingest.broker).run() == 1
     await ingest.splitter().run()
     assert len(ingest.broker.records) == 20
 
@@ -49,5 +49,5 @@ async def test_a_file_is_left_alone_while_anything_waits_in_a_queue(split: Inges
     await split.change(LONG_AGO)
     waiting = Message(exchange="", address="people.records", type="person.upsert", message_id="1", vpd="991", body=b"")
     split.broker._put(split.broker._queues["people.records"], waiting)
-    assert await Stalled(split.work, split.broker).run() == 0
+    assert await StalledFileMonitor(split.work, split.broker).run() == 0
     assert (await split.file("lost")).status == "split"

@@ -18,7 +18,7 @@ from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.events import CertificationsListed, decode
 from shared.lms.products.totara.product import Totara
-from shared.transport.rounds import Pace
+from shared.transport.rounds import PollSettings
 from tests.service.ingest.test_reports import Ingest, ingest
 
 __all__ = ["ingest"]
@@ -54,7 +54,7 @@ class Site:
             [self.trust],
             lambda _, sha256: self.archive / sha256,
             Totara.feeds[0],
-            pace=Pace(),
+            pace=PollSettings(),
             transport=transport,
         )
         while await reader.run():

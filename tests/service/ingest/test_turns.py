@@ -15,17 +15,17 @@ from sqlalchemy import select, text
 
 from esrbridge.embedded import as_role
 from services.ingest.schema import FILES
-from services.ingest.source import Checked, Line, Place
+from services.ingest.source import FileCheckResult, SourceLine, FileOffset
 from services.ingest.splitting import files as splitter
 from services.ingest.splitting import turns
-from services.ingest.splitting.files import AMONG_OTHERS, FAULTY, IN_FLIGHT, ROOM, STEP, TURN, Splitter
-from services.ingest.splitting.pipeline import AHEAD
-from services.ingest.splitting.steps import STEP_BYTES
+from services.ingest.splitting.files import MAX_IN_FLIGHT_SHARED, MAX_INVALID_PER_TURN, MAX_IN_FLIGHT, REFILL_DIVISOR, CHUNK_RECORDS, MAX_RECORDS_PER_TURN, FileSplitter
+from services.ingest.splitting.pipeline import MAX_UNCONFIRMED_CHUNKS
+from services.ingest.splitting.steps import MAX_CHUNK_BYTES
 from services.ingest.store import AnyRow
 from shared.accounting import Fate
 from shared.clock import FixedClock
 from shared.db.engine import make_engine
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.errors import BrokerRefusedError, BrokerUnavailableError, FileRefusedError
 from shared.esr.faults import Fault, FileCode, RecordCode
 from shared.messaging.memory import MemoryBroker
@@ -83,7 +83,7 @@ class Lines:
     exchange = RECORDS
 
     def __init__(self) -> None:
-        self.odd: dict[int, Line] = {}
+        self.odd: dict[int, SourceLine] = {}
         self.read: Counter[str] = Counter()
         self.threads: set[int] = set()
         self.unreadable: int | None = None
@@ -92,13 +92,13 @@ class Lines:
     def name_of(self, name: str) -> str:
         return name
 
-    def check(self, path: Path, name: str, vpd: str) -> Checked:
+    def check(self, path: Path, name: str, vpd: str) -> FileCheckResult:
         raise NotImplementedError
 
     def people(self, path: Path, name: str) -> Iterator[Any]:
         raise NotImplementedError
 
-    def lines(self, path: Path, name: str, start: Place) -> Iterator[Line]:
+    def lines(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
         self.threads.add(threading.get_ident())
         for number in range(start.position + 1, int(path.read_text()) + 1):
             self.read[name] += 1
@@ -107,23 +107,23 @@ class Lines:
             yield self.odd.get(number) or line(number)
 
 
-def line(number: int, *, size: int = 100, **said: object) -> Line:
-    place = Place(offset=size * number, line=number, position=number)
-    return Line(number, "location.upsert", {"location_id": str(number)}, place, **said)  # type: ignore[arg-type]
+def line(number: int, *, size: int = 100, **said: object) -> SourceLine:
+    place = FileOffset(offset=size * number, line=number, position=number)
+    return SourceLine(number, "location.upsert", {"location_id": str(number)}, place, **said)  # type: ignore[arg-type]
 
 
 class Ingest:
     """A splitter on a database of its own, and the files it is given."""
 
-    def __init__(self, work: Work, broker: Broker, folder: Path) -> None:
+    def __init__(self, work: UnitOfWorkFactory, broker: Broker, folder: Path) -> None:
         self.work = work
         self.broker = broker
         self.source = Lines()
         self.folder = folder
 
-    def splitter(self, claim_seconds: float = CLAIM) -> Splitter:
+    def splitter(self, claim_seconds: float = CLAIM) -> FileSplitter:
         sources = {(vpd, "esr"): self.source for vpd in ("991", "992")}
-        return Splitter(self.work, self.broker, sources, lambda _, sha256: self.folder / sha256, claim_seconds)
+        return FileSplitter(self.work, self.broker, sources, lambda _, sha256: self.folder / sha256, claim_seconds)
 
     async def let_in(self, name: str, records: int, vpd: str = "991") -> None:
         (self.folder / name).write_text(str(records))
@@ -150,7 +150,7 @@ class Ingest:
 async def ingest(database: str, passwords: Mapping[str, str], tmp_path: Path) -> AsyncIterator[Ingest]:
     engine = make_engine(as_role(database, "ingest", passwords["ingest"]), name="test")
     broker = Broker()
-    work = Work("ingest", engine, broker, FixedClock(datetime.fromisoformat("2026-03-02T06:00")))
+    work = UnitOfWorkFactory("ingest", engine, broker, FixedClock(datetime.fromisoformat("2026-03-02T06:00")))
     try:
         yield Ingest(work, broker, tmp_path)
     finally:
@@ -161,20 +161,20 @@ async def ingest(database: str, passwords: Mapping[str, str], tmp_path: Path) ->
 def room(monkeypatch: pytest.MonkeyPatch) -> None:
     """As much on its way as turns bring about, which is what these tests are of."""
     for limit in ("IN_FLIGHT", "AMONG_OTHERS"):
-        monkeypatch.setattr(splitter, limit, 10 * TURN)
+        monkeypatch.setattr(splitter, limit, 10 * MAX_RECORDS_PER_TURN)
 
 
 @pytest.mark.usefixtures("room")
 async def test_every_record_of_a_file_is_sent_once_and_in_order(ingest: Ingest) -> None:
-    await ingest.let_in("A", 2 * STEP + 7)
-    assert await ingest.splitter().run() == 2 * STEP + 7
-    assert sorted(ingest.sent()) == list(range(1, 2 * STEP + 8))
+    await ingest.let_in("A", 2 * CHUNK_RECORDS + 7)
+    assert await ingest.splitter().run() == 2 * CHUNK_RECORDS + 7
+    assert sorted(ingest.sent()) == list(range(1, 2 * CHUNK_RECORDS + 8))
     row = await ingest.file("A")
     assert (row.status, row.position, row.line, row.offset) == (
         "split",
-        2 * STEP + 7,
-        2 * STEP + 7,
-        100 * (2 * STEP + 7),
+        2 * CHUNK_RECORDS + 7,
+        2 * CHUNK_RECORDS + 7,
+        100 * (2 * CHUNK_RECORDS + 7),
     )
     assert await ingest.splitter().run() == 0
 
@@ -190,7 +190,7 @@ async def test_a_file_that_an_earlier_release_counted_otherwise_ends_with_its_la
 async def test_a_file_that_no_longer_fits_its_profile_is_checked_again(
     ingest: Ingest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def refuse(*_: object) -> Iterator[Line]:
+    def refuse(*_: object) -> Iterator[SourceLine]:
         raise FileRefusedError(FileCode.F010, "line 3 has 44 columns")
 
     monkeypatch.setattr(ingest.source, "lines", refuse)
@@ -209,15 +209,15 @@ async def test_a_file_is_read_aside_so_that_a_slow_disk_holds_up_nothing_else(in
 
 @pytest.mark.usefixtures("room")
 async def test_reading_goes_on_while_the_broker_confirms_but_only_so_far(ingest: Ingest) -> None:
-    await ingest.let_in("A", TURN)
+    await ingest.let_in("A", MAX_RECORDS_PER_TURN)
     ingest.broker.open.clear()
     turn = asyncio.create_task(ingest.splitter().run())
-    await ingest.broker.has_begun(AHEAD + 1)
+    await ingest.broker.has_begun(MAX_UNCONFIRMED_CHUNKS + 1)
     await asyncio.wait([turn], timeout=QUIET)
-    assert ingest.broker.begun == AHEAD + 1
-    assert ingest.source.read["A"] <= (AHEAD + 2) * STEP
+    assert ingest.broker.begun == MAX_UNCONFIRMED_CHUNKS + 1
+    assert ingest.source.read["A"] <= (MAX_UNCONFIRMED_CHUNKS + 2) * CHUNK_RECORDS
     ingest.broker.open.set()
-    assert await asyncio.wait_for(turn, TIMEOUT_SECONDS) == TURN
+    assert await asyncio.wait_for(turn, TIMEOUT_SECONDS) == MAX_RECORDS_PER_TURN
 
 
 async def test_nothing_is_noted_before_the_broker_has_confirmed(ingest: Ingest) -> None:
@@ -234,28 +234,28 @@ async def test_nothing_is_noted_before_the_broker_has_confirmed(ingest: Ingest) 
 
 @pytest.mark.usefixtures("room")
 async def test_what_was_confirmed_before_a_failure_is_noted_and_the_rest_is_sent_later(ingest: Ingest) -> None:
-    await ingest.let_in("A", 4 * STEP)
+    await ingest.let_in("A", 4 * CHUNK_RECORDS)
     ingest.broker.fails_at = 3
     with pytest.raises(BrokerRefusedError):
         await ingest.splitter().run()
     row = await ingest.file("A")
-    assert (row.status, row.position) == ("splitting", 2 * STEP)
+    assert (row.status, row.position) == ("splitting", 2 * CHUNK_RECORDS)
     assert row.claimed_until is None
     ingest.broker.fails_at = None
-    assert await ingest.splitter().run() == 2 * STEP
-    assert set(ingest.sent()) == set(range(1, 4 * STEP + 1))
-    assert len(ingest.sent()) <= 4 * STEP + AHEAD * STEP
+    assert await ingest.splitter().run() == 2 * CHUNK_RECORDS
+    assert set(ingest.sent()) == set(range(1, 4 * CHUNK_RECORDS + 1))
+    assert len(ingest.sent()) <= 4 * CHUNK_RECORDS + MAX_UNCONFIRMED_CHUNKS * CHUNK_RECORDS
 
 
 @pytest.mark.usefixtures("room")
 async def test_a_file_that_cannot_be_read_further_is_not_sent_again_and_again_up_to_there(ingest: Ingest) -> None:
-    await ingest.let_in("A", 4 * STEP)
-    ingest.source.unreadable = 2 * STEP + 5
+    await ingest.let_in("A", 4 * CHUNK_RECORDS)
+    ingest.source.unreadable = 2 * CHUNK_RECORDS + 5
     for _ in range(3):
         with pytest.raises(OSError, match="unreadable"):
             await ingest.splitter().run()
-    assert (await ingest.file("A")).position == 2 * STEP
-    assert sorted(ingest.sent()) == list(range(1, 2 * STEP + 1))
+    assert (await ingest.file("A")).position == 2 * CHUNK_RECORDS
+    assert sorted(ingest.sent()) == list(range(1, 2 * CHUNK_RECORDS + 1))
 
 
 async def test_a_record_that_is_sent_again_has_the_same_message_id(ingest: Ingest) -> None:
@@ -271,7 +271,7 @@ async def test_a_record_that_is_sent_again_has_the_same_message_id(ingest: Inges
 async def test_a_turn_that_is_cancelled_notes_nothing_leaves_nothing_running_and_lets_others_go_on(
     ingest: Ingest,
 ) -> None:
-    await ingest.let_in("A", TURN)
+    await ingest.let_in("A", MAX_RECORDS_PER_TURN)
     ingest.broker.open.clear()
     before = asyncio.all_tasks()
     turn = asyncio.create_task(ingest.splitter().run())
@@ -290,20 +290,20 @@ async def test_a_turn_that_is_cancelled_notes_nothing_leaves_nothing_running_and
 
 @pytest.mark.usefixtures("room")
 async def test_files_of_all_trusts_take_turns_so_that_a_long_one_holds_up_none(ingest: Ingest) -> None:
-    await ingest.let_in("LONG", 3 * TURN)
+    await ingest.let_in("LONG", 3 * MAX_RECORDS_PER_TURN)
     await ingest.let_in("SHORT", 5, vpd="992")
     split = ingest.splitter()
-    assert [await split.run(), await split.run()] == [TURN, 5]
+    assert [await split.run(), await split.run()] == [MAX_RECORDS_PER_TURN, 5]
     assert (await ingest.file("SHORT")).status == "split"
 
 
 @pytest.mark.usefixtures("room")
 async def test_a_file_for_which_nobody_waits_goes_on_and_its_place_is_noted_meanwhile(ingest: Ingest) -> None:
-    await ingest.let_in("A", TURN + 2 * STEP)
+    await ingest.let_in("A", MAX_RECORDS_PER_TURN + 2 * CHUNK_RECORDS)
     publish, reached, held = ingest.broker.publish, asyncio.Event(), asyncio.Event()
 
     async def hold_the_second_turn(messages: Sequence[Message]) -> None:
-        if messages[0].line > TURN:
+        if messages[0].line > MAX_RECORDS_PER_TURN:
             reached.set()
             await held.wait()
         await publish(messages)
@@ -312,71 +312,71 @@ async def test_a_file_for_which_nobody_waits_goes_on_and_its_place_is_noted_mean
     going = asyncio.create_task(ingest.splitter().run())
     await asyncio.wait_for(reached.wait(), TIMEOUT_SECONDS)
     row = await ingest.file("A")
-    assert (row.status, row.position) == ("splitting", TURN - AHEAD * STEP)
+    assert (row.status, row.position) == ("splitting", MAX_RECORDS_PER_TURN - MAX_UNCONFIRMED_CHUNKS * CHUNK_RECORDS)
     assert row.claimed_until > datetime.now().astimezone()
     assert await ingest.splitter().run() == 0, "a replica leaves the file to who is at it"
     held.set()
-    assert await asyncio.wait_for(going, TIMEOUT_SECONDS) == TURN + 2 * STEP
-    assert sorted(ingest.sent()) == list(range(1, TURN + 2 * STEP + 1))
+    assert await asyncio.wait_for(going, TIMEOUT_SECONDS) == MAX_RECORDS_PER_TURN + 2 * CHUNK_RECORDS
+    assert sorted(ingest.sent()) == list(range(1, MAX_RECORDS_PER_TURN + 2 * CHUNK_RECORDS + 1))
 
 
 @pytest.mark.usefixtures("room")
 async def test_a_file_that_goes_on_gives_way_at_the_end_of_the_turn_in_which_another_came(ingest: Ingest) -> None:
-    await ingest.let_in("LONG", 4 * TURN)
+    await ingest.let_in("LONG", 4 * MAX_RECORDS_PER_TURN)
     publish = ingest.broker.publish
 
     async def let_another_in(messages: Sequence[Message]) -> None:
-        if messages[0].line == TURN + STEP + 1:
+        if messages[0].line == MAX_RECORDS_PER_TURN + CHUNK_RECORDS + 1:
             await ingest.let_in("SHORT", 5, vpd="992")
         await publish(messages)
 
     ingest.broker.publish = let_another_in  # type: ignore[method-assign]
     split = ingest.splitter()
-    assert [await split.run(), await split.run()] == [2 * TURN, 5]
+    assert [await split.run(), await split.run()] == [2 * MAX_RECORDS_PER_TURN, 5]
 
 
 @pytest.mark.usefixtures("room")
 async def test_a_note_that_fails_between_two_turns_loses_no_fate(
     ingest: Ingest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    await ingest.let_in("A", TURN + 5)
+    await ingest.let_in("A", MAX_RECORDS_PER_TURN + 5)
     ingest.source.odd[3] = line(3, ignored=Fate.IGNORED_LIST_OF_VALUES)
-    keep_place = turns.keep_place
+    keep_place = turns.save_checkpoint
 
     async def fail_once(*said: Any) -> int | None:
-        monkeypatch.setattr(turns, "keep_place", keep_place)
+        monkeypatch.setattr(turns, "save_checkpoint", keep_place)
         raise ConnectionError("gone")
 
-    monkeypatch.setattr(turns, "keep_place", fail_once)
+    monkeypatch.setattr(turns, "save_checkpoint", fail_once)
     with pytest.raises(ConnectionError):
         await ingest.splitter().run()
     assert (await ingest.file("A")).position == 0
     await ingest.change("UPDATE ingest.files SET claimed_until = NULL")
-    assert await ingest.splitter().run() == TURN + 5
+    assert await ingest.splitter().run() == MAX_RECORDS_PER_TURN + 5
     assert (await ingest.file("A")).fates == {str(int(Fate.IGNORED_LIST_OF_VALUES)): 1}
 
 
 async def test_a_file_rests_while_too_many_of_its_records_have_no_fate_yet(ingest: Ingest) -> None:
-    await ingest.let_in("A", 3 * IN_FLIGHT)
+    await ingest.let_in("A", 3 * MAX_IN_FLIGHT)
     split = ingest.splitter()
     sent = 0
     while more := await split.run():
         sent += more
-    assert sent == IN_FLIGHT
+    assert sent == MAX_IN_FLIGHT
     row = await ingest.file("A")
-    assert (row.status, row.position, row.claimed_until) == ("splitting", IN_FLIGHT, None)
-    await ingest.change(f"UPDATE ingest.files SET fates = '{{\"16\": {IN_FLIGHT - 100}}}'")
-    assert await split.run() == IN_FLIGHT - 100
+    assert (row.status, row.position, row.claimed_until) == ("splitting", MAX_IN_FLIGHT, None)
+    await ingest.change(f"UPDATE ingest.files SET fates = '{{\"16\": {MAX_IN_FLIGHT - 100}}}'")
+    assert await split.run() == MAX_IN_FLIGHT - 100
 
 
 async def test_a_file_that_has_no_room_is_passed_over_until_there_is_some_worth_a_turn(ingest: Ingest) -> None:
-    await ingest.let_in("A", 3 * IN_FLIGHT)
+    await ingest.let_in("A", 3 * MAX_IN_FLIGHT)
     split = ingest.splitter()
-    assert await split.run() == IN_FLIGHT
+    assert await split.run() == MAX_IN_FLIGHT
     await ingest.let_in("B", 5)
     await ingest.change("UPDATE ingest.files SET last_turn = now() + interval '1 hour' WHERE name = 'B'")
     assert await split.run() == 5, "it does not keep others waiting"
-    share = IN_FLIGHT // ROOM
+    share = MAX_IN_FLIGHT // REFILL_DIVISOR
     await ingest.change(f"UPDATE ingest.files SET fates = '{{\"16\": {share - 2}, \"32\": 1}}' WHERE name = 'A'")
     assert await split.run() == 0
     await ingest.change(f"UPDATE ingest.files SET fates = '{{\"16\": {share - 1}, \"32\": 1}}' WHERE name = 'A'")
@@ -386,12 +386,12 @@ async def test_a_file_that_has_no_room_is_passed_over_until_there_is_some_worth_
 @pytest.mark.parametrize(
     ("vpd", "at_work", "most"),
     [
-        ("992", "status = 'splitting', claimed_until = now() + interval '1 minute'", AMONG_OTHERS),
-        ("992", "status = 'complete', last_turn = now() - interval '50 seconds'", AMONG_OTHERS),
-        ("992", "status = 'complete', last_turn = now() - interval '70 seconds'", IN_FLIGHT),
-        ("992", "status = 'held'", IN_FLIGHT),
-        ("991", "status = 'splitting', claimed_until = now() + interval '1 minute'", IN_FLIGHT),
-        ("993", "status = 'splitting'", IN_FLIGHT),
+        ("992", "status = 'splitting', claimed_until = now() + interval '1 minute'", MAX_IN_FLIGHT_SHARED),
+        ("992", "status = 'complete', last_turn = now() - interval '50 seconds'", MAX_IN_FLIGHT_SHARED),
+        ("992", "status = 'complete', last_turn = now() - interval '70 seconds'", MAX_IN_FLIGHT),
+        ("992", "status = 'held'", MAX_IN_FLIGHT),
+        ("991", "status = 'splitting', claimed_until = now() + interval '1 minute'", MAX_IN_FLIGHT),
+        ("993", "status = 'splitting'", MAX_IN_FLIGHT),
     ],
 )
 async def test_less_of_a_file_is_on_its_way_while_or_just_after_another_trusts_file_is_at_work(
@@ -399,22 +399,22 @@ async def test_less_of_a_file_is_on_its_way_while_or_just_after_another_trusts_f
 ) -> None:
     await ingest.let_in("OTHER", 5, vpd=vpd)
     await ingest.change(f"UPDATE ingest.files SET {at_work} WHERE name = 'OTHER'")
-    await ingest.let_in("A", 3 * IN_FLIGHT)
+    await ingest.let_in("A", 3 * MAX_IN_FLIGHT)
     split = ingest.splitter()
     assert await split.run() == most
     turn = (await ingest.file("A")).last_turn
     assert await split.run() == 0
     assert (await ingest.file("A")).last_turn == turn, "it is passed over"
-    await ingest.change(f"UPDATE ingest.files SET fates = '{{\"16\": {most // ROOM}}}' WHERE name = 'A'")
-    assert [await split.run(), await split.run()] == [most // ROOM, 0]
+    await ingest.change(f"UPDATE ingest.files SET fates = '{{\"16\": {most // REFILL_DIVISOR}}}' WHERE name = 'A'")
+    assert [await split.run(), await split.run()] == [most // REFILL_DIVISOR, 0]
 
 
 async def test_a_file_that_goes_on_sends_less_from_the_turn_on_in_which_another_trusts_file_came(
     ingest: Ingest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(splitter, "TURN", AMONG_OTHERS + 100)
-    monkeypatch.setattr(splitter, "STEP", 100)
-    await ingest.let_in("A", 3 * IN_FLIGHT)
+    monkeypatch.setattr(splitter, "MAX_RECORDS_PER_TURN", MAX_IN_FLIGHT_SHARED + 100)
+    monkeypatch.setattr(splitter, "CHUNK_RECORDS", 100)
+    await ingest.let_in("A", 3 * MAX_IN_FLIGHT)
     publish = ingest.broker.publish
 
     async def let_another_be_at_work(messages: Sequence[Message]) -> None:
@@ -425,14 +425,14 @@ async def test_a_file_that_goes_on_sends_less_from_the_turn_on_in_which_another_
         await publish(messages)
 
     ingest.broker.publish = let_another_be_at_work  # type: ignore[method-assign]
-    assert await ingest.splitter().run() == AMONG_OTHERS + 100
+    assert await ingest.splitter().run() == MAX_IN_FLIGHT_SHARED + 100
 
 
 async def test_a_turn_ends_in_time_to_note_what_was_sent_though_the_broker_is_slow(
     ingest: Ingest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(splitter, "STEP", 10)
-    await ingest.let_in("A", TURN)
+    monkeypatch.setattr(splitter, "CHUNK_RECORDS", 10)
+    await ingest.let_in("A", MAX_RECORDS_PER_TURN)
     publish = ingest.broker.publish
 
     async def slowly(messages: Sequence[Message]) -> None:
@@ -444,13 +444,13 @@ async def test_a_turn_ends_in_time_to_note_what_was_sent_though_the_broker_is_sl
     monkeypatch.setattr(ingest.broker, "publish", slowly)
     sent = await ingest.splitter(claim_seconds=60).run()
     assert clock.seconds < 60
-    assert 0 < sent < TURN
+    assert 0 < sent < MAX_RECORDS_PER_TURN
     assert (await ingest.file("A")).position == sent
 
 
 async def test_large_records_are_read_in_smaller_steps_so_that_little_of_a_file_is_in_memory(ingest: Ingest) -> None:
     await ingest.let_in("A", 40)
-    large = STEP_BYTES // 10
+    large = MAX_CHUNK_BYTES // 10
     ingest.source.odd = {number: line(number, size=large) for number in range(1, 41)}
     assert await ingest.splitter().run() == 40
     assert ingest.broker.begun == 4
@@ -460,17 +460,17 @@ async def test_large_records_are_read_in_smaller_steps_so_that_little_of_a_file_
 async def test_a_turn_ends_after_many_faulty_records_so_that_its_note_does_not_grow_without_bounds(
     ingest: Ingest,
 ) -> None:
-    await ingest.let_in("A", TURN)
+    await ingest.let_in("A", MAX_RECORDS_PER_TURN)
     fault = (Fault(RecordCode.R103, 1, "date_from", "not a date"),)
-    ingest.source.odd = {number: line(number, faults=fault) for number in range(1, TURN + 1)}
+    ingest.source.odd = {number: line(number, faults=fault) for number in range(1, MAX_RECORDS_PER_TURN + 1)}
     split = ingest.splitter()
     sent = await split.run()
-    assert FAULTY <= sent < FAULTY + STEP
-    while sent < TURN:
+    assert MAX_INVALID_PER_TURN <= sent < MAX_INVALID_PER_TURN + CHUNK_RECORDS
+    while sent < MAX_RECORDS_PER_TURN:
         sent += await split.run()
     row = await ingest.file("A")
-    assert (row.status, row.fates) == ("complete", {str(int(Fate.DEAD_LETTERED)): TURN})
-    assert [one.line for one in ingest.broker.letters] == list(range(1, TURN + 1))
+    assert (row.status, row.fates) == ("complete", {str(int(Fate.DEAD_LETTERED)): MAX_RECORDS_PER_TURN})
+    assert [one.line for one in ingest.broker.letters] == list(range(1, MAX_RECORDS_PER_TURN + 1))
 
 
 @pytest.mark.parametrize("without", [(), ("hashjoin", "mergejoin", "seqscan")])
@@ -487,7 +487,7 @@ async def test_a_claim_takes_the_one_file_that_it_returns_however_it_is_planned(
     async with ingest.work.engine.begin() as connection:
         for way in without:
             await connection.execute(text(f"SET LOCAL enable_{way} = off"))
-        turn = await turns.claim(connection, ["991"], CLAIM, turns.Limits(alone=TURN, among_others=TURN))
+        turn = await turns.claim(connection, ["991"], CLAIM, turns.InFlightLimits(alone=MAX_RECORDS_PER_TURN, among_others=MAX_RECORDS_PER_TURN))
         taken = (await connection.scalars(select(FILES.c.name).where(FILES.c.status == "splitting"))).all()
     assert turn is not None
     assert taken == [turn.name]
@@ -525,7 +525,7 @@ async def test_a_replica_that_was_too_slow_notes_nothing_and_the_one_that_took_o
 
 
 async def test_fates_and_warnings_are_noted_with_the_place_and_never_twice(ingest: Ingest) -> None:
-    last = STEP + 10
+    last = CHUNK_RECORDS + 10
     await ingest.let_in("A", last)
     ingest.source.odd = {
         3: line(3, warned=True),

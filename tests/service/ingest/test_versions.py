@@ -10,13 +10,13 @@ from sqlalchemy import text
 
 from esrbridge.embedded import as_role
 from services.ingest.arrival.archive import Archive
-from services.ingest.arrival.door import Door
-from services.ingest.lms.files import LmsFiles
-from services.ingest.non_staff.files import NonStaffFiles
+from services.ingest.arrival.door import InboxScanner
+from services.ingest.lms.files import LmsFileSource
+from services.ingest.non_staff.files import NonStaffFileSource
 from shared.clock import FixedClock
 from shared.db.engine import make_engine
-from shared.db.unit import Work
-from shared.lms.files import own_profile
+from shared.db.unit import UnitOfWorkFactory
+from shared.lms.files import native_profile
 from shared.messaging.memory import MemoryBroker
 
 VPD = "991"
@@ -25,14 +25,14 @@ VPD = "991"
 class Folder:
     """A trust's folder, and the door that looks at it; ``again`` is another life of the process."""
 
-    def __init__(self, work: Work, files: Path) -> None:
+    def __init__(self, work: UnitOfWorkFactory, files: Path) -> None:
         self._work = work
         self._files = files
         self.again()
 
     def again(self) -> None:
-        sources = {(VPD, "lms"): LmsFiles(own_profile(), VPD), (VPD, "trust"): NonStaffFiles()}
-        self._door = Door(self._work, sources, self._files, Archive(self._files / "archive"), 0)
+        sources = {(VPD, "lms"): LmsFileSource(native_profile(), VPD), (VPD, "trust"): NonStaffFileSource()}
+        self._door = InboxScanner(self._work, sources, self._files, Archive(self._files / "archive"), 0)
 
     async def put(
         self, name: str, content: str, *, second: int, folder: str = "from-trust", then: str = "complete"
@@ -63,7 +63,7 @@ async def folder(database: str, passwords: Mapping[str, str], tmp_path: Path) ->
     broker = MemoryBroker()
     await broker.start()
     try:
-        yield Folder(Work("ingest", engine, broker, FixedClock(datetime.fromisoformat("2026-03-02T06:00"))), tmp_path)
+        yield Folder(UnitOfWorkFactory("ingest", engine, broker, FixedClock(datetime.fromisoformat("2026-03-02T06:00"))), tmp_path)
     finally:
         await engine.dispose()
 

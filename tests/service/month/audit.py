@@ -7,9 +7,9 @@ from typing import Any, Final
 from sqlalchemy import text
 
 from esrbridge.embedded import Bridge
-from sandbox.esr.format import NEVER, lines_of, parse_name, split, values_of
+from sandbox.esr.format import NEVER, split_lines, parse_name, split_record, parse_fields
 from services.outbound.towards_esr import store as towards_esr
-from services.outbound.towards_esr.held import Item, doubtful, is_its_own, loaded, perhaps_gone
+from services.outbound.towards_esr.held import CompletionItem, possibly_loaded, has_own_record, loaded_references, possibly_removed
 from tests.service.month.world import Trust
 
 SETTLED: Final = {"confirmed", "withdrawn", "held_by_esr", "withheld", "settled", "rejected", "unsendable"}
@@ -25,7 +25,7 @@ def faults_of_files(trust: Trust) -> list[str]:
     wrong = [] if [_number(name) for name in files] == list(range(1, len(files) + 1)) else [f"numbers: {files}"]
     end, seen = NEVER, dict[str, dict[str, str]]()
     for name in files:
-        header, *records, trailer = [split(one) for one in lines_of(trust.post.sent[name])]
+        header, *records, trailer = [split_record(one) for one in split_lines(trust.post.sent[name])]
         if header[4] != end or not header[4] < header[5]:
             wrong.append(f"{name}: window {header[4]} to {header[5]} after {end}")
         end = header[5]
@@ -49,7 +49,7 @@ def _faults_of_record(fields: list[str], seen: dict[str, dict[str, str]]) -> lis
     reference = fields[1]
     if fields[0] == "TCD":
         return [] if reference in seen else [f"{reference} is taken back and was never sent"]
-    said = values_of(fields)
+    said = parse_fields(fields)
     before = seen.get(reference)
     if before is None:
         seen[reference] = said
@@ -70,9 +70,9 @@ async def faults_of_books(bridge: Bridge, trust: Trust) -> list[str]:
     wrong += [
         f"does not add up: {row}" for row in sums if row["sent"] != row["confirmed"] + row["refused"] + row["open"]
     ]
-    lives = defaultdict[tuple[str, str], list[Item]](list)
+    lives = defaultdict[tuple[str, str], list[CompletionItem]](list)
     for row in ours:
-        lives[row["person_id"], row["key"]].append(towards_esr.item_of(row["item"]))
+        lives[row["person_id"], row["key"]].append(towards_esr.row_to_item(row["item"]))
     for key, items in lives.items():
         wrong += _against_esr(trust, key, items)
     standing = await _rows(bridge, "outbound", _STANDING, trust.vpd)
@@ -87,18 +87,18 @@ def _both(rows: Sequence[Mapping[str, Any]]) -> set[tuple[str, ...]]:
     return {tuple(str(row[name]) for name in names) for row in rows}
 
 
-def _against_esr(trust: Trust, key: tuple[str, str], items: Sequence[Item]) -> list[str]:
+def _against_esr(trust: Trust, key: tuple[str, str], items: Sequence[CompletionItem]) -> list[str]:
     """ESR holds what we take it to hold, but for what it never answered.
 
     What it only said it holds already (B208) may stand under this reference, whose first answer was lost, or under
     an entry of ESR's own.
     """
-    truth = trust.esr.truth()
+    truth = trust.esr.inspect()
     references = {item.reference for item in items}
-    held = {one for one in references if truth.loaded(one) is not None}
-    unsure = set(doubtful(items)) | perhaps_gone(items)
-    ours = set(loaded(items))
-    unsure |= {one for one in ours if not is_its_own(one, items)}
+    held = {one for one in references if truth.loaded_element_id(one) is not None}
+    unsure = set(possibly_loaded(items)) | possibly_removed(items)
+    ours = set(loaded_references(items))
+    unsure |= {one for one in ours if not has_own_record(one, items)}
     differ = (held ^ ours) - unsure
     return [f"{key}: ESR {'holds' if one in held else 'does not hold'} {one}" for one in sorted(differ)]
 

@@ -35,7 +35,7 @@ async def test_a_month_of_mishaps_ends_with_every_item_settled_and_both_books_eq
             await _live(world)
     finally:
         await world.close()
-    happened = Counter(one.split()[0] for trust in world.trusts for one in trust.post.happened)
+    happened = Counter(one.split()[0] for trust in world.trusts for one in trust.post.injected_faults)
     deaths = Counter(world.deaths.struck)
     print(f"{TRUSTS} trusts, {DAYS} rough days: {dict(happened)}; deaths: {dict(deaths)}")  # noqa: T201 - of a long run
     assert happened
@@ -51,4 +51,4 @@ async def _live(world: World) -> None:
             assert faults_of_files(trust) == []
     bridge = await world.open()
     for trust in world.trusts:
-        assert await faults_of_books(bridge, trust) == [], trust.post.happened
+        assert await faults_of_books(bridge, trust) == [], trust.post.injected_faults

@@ -23,10 +23,10 @@ from sqlalchemy.engine import Engine
 import shared.files
 from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.lms import embedded_site
-from sandbox.esr.post import CALM, ROUGH, Post
+from sandbox.esr.post import NO_FAULTS, FREQUENT_FAULTS, UnreliableTransport
 from sandbox.esr.system import SandboxEsr
-from sandbox.simulate import mappings
-from services.outbound.towards_esr.desk import CompletionDesk, open_cases
+from sandbox.simulate import default_mappings
+from services.outbound.towards_esr.desk import CompletionCommands, list_open_cases
 from shared.clock import LONDON, FixedClock
 from shared.config import load_config
 from shared.lms.files import FIELDS, WITHDRAWN
@@ -70,7 +70,7 @@ class Deaths:
     @contextmanager
     def among_us(self, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
         """Let everything pass by these points."""
-        publish, ack, put = MemoryBroker.publish, MemorySubscription.ack, shared.files.put_written
+        publish, ack, put = MemoryBroker.publish, MemorySubscription.ack, shared.files.stream_atomically
 
         async def fatal_publish(broker: MemoryBroker, messages: Sequence[Message]) -> None:
             self.reach("publish")
@@ -92,7 +92,7 @@ class Deaths:
         with monkeypatch.context() as patch:
             patch.setattr(MemoryBroker, "publish", fatal_publish)
             patch.setattr(MemorySubscription, "ack", fatal_ack)
-            patch.setattr(shared.files, "put_written", fatal_put)
+            patch.setattr(shared.files, "stream_atomically", fatal_put)
             event.listen(Engine, "commit", fatal_commit)
             try:
                 yield
@@ -129,7 +129,7 @@ class Trust:
 
     vpd: str
     esr: SandboxEsr
-    post: Post
+    post: UnreliableTransport
     learnt: dict[str, Learnt] = field(default_factory=dict)
     exports: int = 0
     sent_again: set[str] = field(default_factory=set)
@@ -172,12 +172,12 @@ class World:
         here = self.folder / vpd
         for name in ("from-esr", "from-lms", "to-esr"):
             (here / name).mkdir(parents=True)
-        return Trust(vpd, esr, Post(here, there, Random(f"{seed} {vpd}")))
+        return Trust(vpd, esr, UnreliableTransport(here, there, Random(f"{seed} {vpd}")))
 
     def configure(self, settings: Mapping[str, object]) -> None:
         """Write ``bridge.yaml``: the same settings for every trust."""
         trusts = [
-            {"vpd": one.vpd, "mappings": mappings(), "lms": {"driver": "files"}, **settings} for one in self.trusts
+            {"vpd": one.vpd, "mappings": default_mappings(), "lms": {"driver": "files"}, **settings} for one in self.trusts
         ]
         (self.folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts}))
 
@@ -185,7 +185,7 @@ class World:
         """Let mishaps and deaths happen, or not."""
         self.deaths.on = on
         for trust in self.trusts:
-            trust.post.mishaps = ROUGH if on else CALM
+            trust.post.fault_rates = FREQUENT_FAULTS if on else NO_FAULTS
 
     async def open(self) -> Bridge:
         """Return the bridge that runs, starting one where none does."""
@@ -230,7 +230,7 @@ class World:
         await self._operate()
         await self._at(day, time(18, 1))
         for trust in self.trusts:
-            trust.post.carry(_local(day, time(18, 30)))
+            trust.post.transfer(_local(day, time(18, 30)))
 
     async def _at(self, day: date, hour: time) -> None:
         self.clock.set(datetime.combine(day, hour, LONDON))
@@ -250,8 +250,8 @@ class World:
 
     async def _operate_for(self, bridge: Bridge, trust: Trust) -> None:
         async with bridge.readers["outbound"].trust(trust.vpd) as connection:
-            cases = await open_cases(connection, trust.vpd)
-        desk = CompletionDesk(bridge.components["outbound"].work, "an operator")
+            cases = await list_open_cases(connection, trust.vpd)
+        desk = CompletionCommands(bridge.components["outbound"].work, "an operator")
         for case in cases:
             reference = case["reference"]
             if reference and reference not in trust.sent_again:
@@ -262,18 +262,18 @@ class World:
                 await desk.decide(trust.vpd, "settle", "ESR will not have it", **key)
 
     def _esr_by_night(self, trust: Trust, day: date) -> None:
-        there = trust.post.there
+        there = trust.post.esr_folder
         if day > FIRST_DAY:
             trust.esr.write_changes(there / "from-esr", day, with_faults=False)
-        trust.esr.answer(there / "to-esr", there / "from-esr", _local(day, time(6, 12)))
-        trust.post.collected()
-        trust.post.carry(_local(day, time(7)))
+        trust.esr.confirm_completions(there / "to-esr", there / "from-esr", _local(day, time(6, 12)))
+        trust.post.clear_esr_inbox()
+        trust.post.transfer(_local(day, time(7)))
 
     def _learn(self, trust: Trust, day: date) -> None:
         """Some learn, where anybody is left; some of what they learnt is corrected, or taken back."""
         told: list[Learnt] = []
-        employees = trust.esr.truth().people("employee")
-        certifications = [one["certification"] for one in mappings()]
+        employees = trust.esr.inspect().people("employee")
+        certifications = [one["certification"] for one in default_mappings()]
         for _ in range(self.dice.randint(0, 4) if employees else 0):
             person = f"{trust.vpd}-{self.dice.choice(employees)}"
             moment = datetime.combine(day, time(9, self.dice.randrange(60)), LONDON)

@@ -14,10 +14,10 @@ from services.people.schema import METADATA, NIGHT_RUNS, NIGHTS
 from shared.clock import FixedClock
 from shared.config import CompletionPolicy, TrustConfig
 from shared.db.engine import make_engine
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
-from shared.nights.duties import Duty, Night
-from shared.nights.runner import Nights
+from shared.nights.duties import ScheduledTask, StepRun
+from shared.nights.runner import Scheduler
 from shared.nights.schedule import Step
 
 VPD = "999"
@@ -29,17 +29,17 @@ class Worker:
     """What steps do in these tests: they note that they were run, after what the test makes of it."""
 
     ran: list[tuple[str, date, bool]] = field(default_factory=list)
-    trouble: Callable[[Night], None] = lambda _: None
+    trouble: Callable[[StepRun], None] = lambda _: None
     gate: asyncio.Event | None = None
     """Where set, the work takes until it opens."""
     begun: asyncio.Event = field(default_factory=asyncio.Event)
 
-    async def work(self, night: Night) -> dict[str, int]:
+    async def work(self, night: StepRun) -> dict[str, int]:
         self.begun.set()
         if self.gate:
             await self.gate.wait()
         self.trouble(night)
-        self.ran.append((night.vpd, night.day, night.by_hand))
+        self.ran.append((night.vpd, night.day, night.is_manual))
         return {"things": len(self.ran)}
 
     @property
@@ -59,8 +59,8 @@ def each(trust: TrustConfig) -> Step:
 class Rig:
     """One replica."""
 
-    nights: Nights
-    work: Work
+    nights: Scheduler
+    work: UnitOfWorkFactory
 
     async def rows(self, table: Table = NIGHTS, vpd: str = VPD) -> list[Any]:
         async with self.work.engine.connect() as connection:
@@ -97,9 +97,9 @@ async def replica(
 ) -> AsyncIterator[Rig]:
     """Start a replica that runs one step."""
     engine = make_engine(as_role(database, "people", passwords["people"]), name="test", pool=8)
-    work = Work("people", engine, MemoryBroker(), clock)
+    work = UnitOfWorkFactory("people", engine, MemoryBroker(), clock)
     try:
-        yield Rig(Nights(work, trusts, [Duty(when, worker.work)], METADATA), work)
+        yield Rig(Scheduler(work, trusts, [ScheduledTask(when, worker.work)], METADATA), work)
     finally:
         await engine.dispose()
 

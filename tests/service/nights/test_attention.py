@@ -4,14 +4,14 @@ from collections.abc import Mapping
 
 from shared.clock import FixedClock
 from shared.errors import StorageUnavailableError
-from shared.nights.duties import Night
+from shared.nights.duties import StepRun
 from shared.service.component import Component
-from shared.service.measuring import measuring
+from shared.service.measuring import create_metrics_task
 from tests.service.nights.rig import MORNING, VPD, Worker, at, replica, trust
 
 
 async def test_a_late_step_needs_somebody_until_it_is_done(database: str, passwords: Mapping[str, str]) -> None:
-    def full(_: Night) -> None:
+    def full(_: StepRun) -> None:
         raise StorageUnavailableError("the disk is full")
 
     clock, worker = FixedClock(at(MORNING)), Worker(trouble=full)
@@ -20,7 +20,7 @@ async def test_a_late_step_needs_somebody_until_it_is_done(database: str, passwo
 
         async def told() -> float | None:
             await rig.to_the_end()
-            await measuring(Component("people", rig.work, nights=rig.nights), rig.work.outbox._broker, [trust()]).run()
+            await create_metrics_task(Component("people", rig.work, nights=rig.nights), rig.work.outbox._broker, [trust()]).run()
             return rig.work.metrics.registry.get_sample_value("esrbridge_attention", late)
 
         await rig.nights.run()

@@ -18,8 +18,8 @@ from sqlalchemy.engine import Engine
 from services.people.schema import NIGHTS
 from shared.clock import FixedClock
 from shared.errors import DecisionError, StorageUnavailableError
-from shared.nights.duties import Night
-from shared.nights.store import NightStore
+from shared.nights.duties import StepRun
+from shared.nights.store import SchedulerStore
 from tests.service.nights.rig import MORNING, VPD, Rig, Worker, at, each, evening, replica, trust
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
@@ -78,7 +78,7 @@ async def test_on_the_nights_of_clock_changes_a_step_in_the_changed_hour_runs_on
     clock.set(datetime.combine(day - timedelta(days=1), datetime.min.time()).replace(hour=12))
     ran_at: dict[date, datetime] = {}
 
-    def note(night: Night) -> None:
+    def note(night: StepRun) -> None:
         ran_at[night.day] = clock.now().astimezone(UTC)
 
     worker.trouble = note
@@ -242,7 +242,7 @@ async def test_a_step_that_kills_whoever_runs_it_is_not_tried_in_a_frenzy(
     class Death(BaseException):
         pass
 
-    def dies(_: Night) -> None:
+    def dies(_: StepRun) -> None:
         raise Death
 
     worker.trouble = dies
@@ -335,13 +335,13 @@ async def test_whatever_the_clock_does_and_whoever_dies_each_day_is_noted_once_a
 ) -> None:
     """Two replicas at a time, new ones for those that die, in random order."""
     chance = random.Random(seed)
-    finish = NightStore.finish
+    finish = SchedulerStore.mark_done
     noted: list[date] = []
 
     class Death(BaseException):
         pass
 
-    async def fatal(self: NightStore, connection: Any, key: Any, one: Any, *rest: Any, **more: Any) -> None:
+    async def fatal(self: SchedulerStore, connection: Any, key: Any, one: Any, *rest: Any, **more: Any) -> None:
         if chance.random() < 0.3:
             raise Death
         await finish(self, connection, key, one, *rest, **more)
@@ -352,7 +352,7 @@ async def test_whatever_the_clock_does_and_whoever_dies_each_day_is_noted_once_a
     worker = Worker()
     when = each if seed % 2 else evening
     with monkeypatch.context() as patch:
-        patch.setattr(NightStore, "finish", fatal)
+        patch.setattr(SchedulerStore, "mark_done", fatal)
         for _ in range(40):
             clock.set(clock.now() + timedelta(minutes=chance.choice((-3000, -60, 0, 0, 5, 60, 700, 1440, 4000))))
             async with another(worker, when=when) as one, another(worker, when=when) as two:
@@ -378,7 +378,7 @@ async def test_whatever_the_clock_does_and_whoever_dies_each_day_is_noted_once_a
 async def test_a_step_that_fails_is_tried_again_ever_later_and_shows_as_late(
     rig: Rig, clock: FixedClock, worker: Worker
 ) -> None:
-    def full(_: Night) -> None:
+    def full(_: StepRun) -> None:
         raise StorageUnavailableError("the disk is full")
 
     await rig.nights.run()
@@ -397,7 +397,7 @@ async def test_a_step_that_fails_is_tried_again_ever_later_and_shows_as_late(
         == 1
     )
     async with rig.work.engine.connect() as connection:
-        (late,) = await rig.nights.book.late(connection, VPD)
+        (late,) = await rig.nights.history.list_late(connection, VPD)
     assert (late["step"], late["state"], late["late"], late["code"]) == (
         "evening",
         "failed",
@@ -422,7 +422,7 @@ async def test_a_step_that_fails_is_tried_again_ever_later_and_shows_as_late(
 async def test_a_step_that_fails_for_one_trust_holds_up_no_other(
     another: Any, clock: FixedClock, worker: Worker
 ) -> None:
-    def odd(night: Night) -> None:
+    def odd(night: StepRun) -> None:
         if night.vpd == "101":
             raise ValueError("a mistake of ours")
 
@@ -438,7 +438,7 @@ async def test_a_step_that_fails_for_one_trust_holds_up_no_other(
 async def test_the_next_day_takes_over_from_one_that_never_succeeded(
     rig: Rig, clock: FixedClock, worker: Worker
 ) -> None:
-    def full(_: Night) -> None:
+    def full(_: StepRun) -> None:
         raise StorageUnavailableError("the disk is full")
 
     await rig.nights.run()
@@ -484,7 +484,7 @@ async def test_a_step_can_be_run_again_for_a_day_and_who_and_why_is_kept(
     await rig.to_the_end()
     clock.set(at("2026-03-04T09:00"))
     await rig.to_the_end()
-    told = await rig.nights.again(VPD, "evening", DAY, "a.nother", "the server had lost it")
+    told = await rig.nights.run_manually(VPD, "evening", DAY, "a.nother", "the server had lost it")
 
     assert worker.ran[-1] == (VPD, DAY, True)
     (step,) = told["steps"]
@@ -497,7 +497,7 @@ async def test_a_step_can_be_run_again_for_a_day_and_who_and_why_is_kept(
 
 
 async def test_a_day_before_the_trust_was_served_can_be_run_by_hand(rig: Rig, worker: Worker) -> None:
-    told = await rig.nights.again(VPD, "evening", date(2026, 2, 1), "a.nother", "moving over")
+    told = await rig.nights.run_manually(VPD, "evening", date(2026, 2, 1), "a.nother", "moving over")
     assert [one["state"] for one in told["steps"]] == ["done"]
     assert worker.ran == [(VPD, date(2026, 2, 1), True)]
 
@@ -507,7 +507,7 @@ async def test_a_step_run_by_hand_before_its_turn_is_not_run_by_the_clock_again_
 ) -> None:
     await rig.nights.run()
     clock.set(at("2026-03-02T18:00"))
-    await rig.nights.again(VPD, "evening", DAY, "a.nother", "in a hurry")
+    await rig.nights.run_manually(VPD, "evening", DAY, "a.nother", "in a hurry")
     assert await rig.states() == {"03-02": "done", "03-03": "due"}
     assert await rig.to_the_end() == 0
     clock.set(at("2026-03-03T18:00"))
@@ -521,7 +521,7 @@ async def test_a_step_run_by_hand_before_its_turn_is_not_run_by_the_clock_again_
 )
 async def test_what_is_not_due_and_what_there_is_not_is_refused(rig: Rig, name: str, day: date, why: str) -> None:
     with pytest.raises(DecisionError, match=why):
-        await rig.nights.again(VPD, name, day, "a.nother", "to see")
+        await rig.nights.run_manually(VPD, name, day, "a.nother", "to see")
     assert await rig.runs() == []
 
 
@@ -543,14 +543,14 @@ async def test_a_step_that_is_being_run_is_not_run_by_hand_at_the_same_time(
 async def test_a_failure_by_hand_is_told_and_takes_nothing_from_a_day_that_was_done(
     rig: Rig, clock: FixedClock, worker: Worker
 ) -> None:
-    def full(_: Night) -> None:
+    def full(_: StepRun) -> None:
         raise StorageUnavailableError("the disk is full")
 
     await rig.nights.run()
     clock.set(at("2026-03-02T18:00"))
     await rig.to_the_end()
     worker.trouble = full
-    told = await rig.nights.again(VPD, "evening", DAY, "a.nother", "to see")
+    told = await rig.nights.run_manually(VPD, "evening", DAY, "a.nother", "to see")
     assert told["code"] == "STORAGE_UNAVAILABLE"
     assert [one["state"] for one in told["steps"]] == ["done"]
     assert [run.code for run in await rig.runs()] == ["STORAGE_UNAVAILABLE"]

@@ -10,7 +10,7 @@ import pytest
 from services.outbound import nightly
 from services.outbound.locks import trust_lock
 from services.outbound.schema import METADATA
-from shared.nights.runner import Nights
+from shared.nights.runner import Scheduler
 from shared.profiles import load_profiles
 from tests.service.outbound.towards_esr.bench import VPD, CompletionBench, completion_bench
 from tests.support.waiting import eventually
@@ -25,10 +25,10 @@ async def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> 
         yield bench
 
 
-def nights(bench: CompletionBench) -> Nights:
+def nights(bench: CompletionBench) -> Scheduler:
     """A replica."""
     profiles = load_profiles([bench.trust])
-    return Nights(bench.work, [bench.trust], [nightly.duty(bench.files, profiles)], METADATA)
+    return Scheduler(bench.work, [bench.trust], [nightly.build_completion_task(bench.files, profiles)], METADATA)
 
 
 async def states(bench: CompletionBench) -> list[str]:
@@ -47,7 +47,7 @@ async def test_the_step_writes_the_nights_file_and_delivers_it(bench: Completion
 async def test_the_step_is_not_done_while_somebody_else_writes_for_the_trust(
     bench: CompletionBench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(nightly, "SECONDS", 0.01)
+    monkeypatch.setattr(nightly, "POLL_INTERVAL_SECONDS", 0.01)
     await bench.complete()
     async with trust_lock(bench.work.engine, "completions", VPD) as free:
         assert free
@@ -63,17 +63,17 @@ async def test_the_step_is_not_done_while_somebody_else_writes_for_the_trust(
 async def test_a_step_that_waits_for_ever_is_broken_off_and_tried_again(
     bench: CompletionBench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(nightly, "SECONDS", 0.01)
+    monkeypatch.setattr(nightly, "POLL_INTERVAL_SECONDS", 0.01)
     await bench.complete()
     stuck = nights(bench)
     with monkeypatch.context() as patch:
-        patch.setattr("shared.nights.runner.STEP_SECONDS", 0.2)
+        patch.setattr("shared.nights.runner.STEP_TIMEOUT_SECONDS", 0.2)
         async with trust_lock(bench.work.engine, "completions", VPD) as free:
             assert free
             assert await stuck.run() == 1
     assert (await states(bench))[0] == "failed"
     assert stuck.waiting == {f"completion-file {VPD}": "TimeoutError"}
-    (told,) = (await stuck.again(VPD, "completion-file", DAY, "a.nother", "it was stuck"))["steps"]
+    (told,) = (await stuck.run_manually(VPD, "completion-file", DAY, "a.nother", "it was stuck"))["steps"]
     assert (told["state"], told["result"]) == ("done", {"completions": 1})
 
 
@@ -83,7 +83,7 @@ async def test_by_hand_a_night_takes_along_what_has_come_since_and_nothing_twice
     await replica.run()
     await bench.complete(key="later", competence_id="3100002")
     counted = [
-        (await replica.again(VPD, "completion-file", DAY, "a.nother", "it missed one"))["result"] for _ in range(2)
+        (await replica.run_manually(VPD, "completion-file", DAY, "a.nother", "it missed one"))["result"] for _ in range(2)
     ]
     assert counted == [{"completions": 1}, {"completions": 0}]
     assert [line for line, _ in bench.lines()] == ["NEW", "NEW"]

@@ -15,10 +15,10 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
-from services.outbound.accounts.desk import AccountDesk
+from services.outbound.accounts.desk import AccountCommands
 from services.outbound.accounts.directory import Directory
 from services.outbound.handlers import OutboundHandlers
-from services.outbound.lms.site import Site
+from services.outbound.lms.site import LmsDrivers
 from services.outbound.reconcile import Reconciler
 from services.outbound.trust import TrustReconciler
 from shared import events
@@ -26,7 +26,7 @@ from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from shared.db.migrate import login
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.events import Cause, Event, Person, PersonEvent, PersonState
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.writer_port import Learning
@@ -74,10 +74,10 @@ async def wait(engine: AsyncEngine, seconds: float) -> None:
 class OutboundBench:
     """One trust's ``outbound``."""
 
-    work: Work
+    work: UnitOfWorkFactory
     clock: FixedClock
     lms: SandboxLms
-    site: Site
+    site: LmsDrivers
     handlers: OutboundHandlers
     reconciler: Reconciler
     said: list[Event] = field(default_factory=list)
@@ -135,9 +135,9 @@ class OutboundBench:
         return [one for one in self.said if type(one) is kind]
 
     @property
-    def desk(self) -> AccountDesk:
+    def desk(self) -> AccountCommands:
         """An operator."""
-        return AccountDesk(self.work, "a.nother")
+        return AccountCommands(self.work, "a.nother")
 
 
 @asynccontextmanager
@@ -165,12 +165,12 @@ async def outbound_bench(
     broker = MemoryBroker(tap=tap)
     await broker.start()
     clock = FixedClock(NOON)
-    work = Work("outbound", engine, broker, clock)
+    work = UnitOfWorkFactory("outbound", engine, broker, clock)
     sandbox = SandboxLms(folder / "lms.sqlite", VPD)
     driver = SandboxDriver("http://lms", "token", httpx2.ASGITransport(create_app(sandbox, token="token")))
-    site = Site(driver, driver, learning(driver))
+    site = LmsDrivers(driver, driver, learning(driver))
 
-    async def made() -> Site:
+    async def made() -> LmsDrivers:
         return site
 
     reconciler = Reconciler(work, [TrustReconciler(work, trust, made, lambda: directory)])

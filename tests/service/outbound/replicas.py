@@ -13,7 +13,7 @@ from sqlalchemy.engine import make_url
 from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
 from services.outbound.handlers import OutboundHandlers
-from services.outbound.lms.site import Site
+from services.outbound.lms.site import LmsDrivers
 from services.outbound.reconcile import Reconciler
 from services.outbound.trust import TrustReconciler
 from shared import events
@@ -21,7 +21,7 @@ from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from shared.db.migrate import login
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.events import Cause, Event, Person
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.messaging.memory import MemoryBroker
@@ -34,14 +34,14 @@ CLAIM = 15.0
 FERN, ROWAN = (
     somebody(key, email=f"{name}@trust.example") for key, name in (("9000001", "fern"), ("9000002", "rowan"))
 )
-MakeSite = Callable[[TrustConfig], Awaitable[Site]]
+MakeSite = Callable[[TrustConfig], Awaitable[LmsDrivers]]
 
 
 @dataclass
 class Replica:
     """One process."""
 
-    work: Work
+    work: UnitOfWorkFactory
     handlers: OutboundHandlers
     reconciler: Reconciler
 
@@ -77,7 +77,7 @@ class Replica:
         return await self.settle()
 
 
-async def _nowhere(trust: TrustConfig) -> Site:
+async def _nowhere(trust: TrustConfig) -> LmsDrivers:
     raise AssertionError(f"nobody is to speak to the LMS of {trust.vpd}")
 
 
@@ -96,7 +96,7 @@ async def replicas(
         engine = make_engine(url.render_as_string(hide_password=False), name=f"replica-{name}", pool=6)
         broker = MemoryBroker()
         await broker.start()
-        work = Work("outbound", engine, broker, FixedClock(NOON))
+        work = UnitOfWorkFactory("outbound", engine, broker, FixedClock(NOON))
         parts = [TrustReconciler(work, trust, lambda trust=trust: make(trust)) for trust in trusts]  # type: ignore[misc]
         reconciler = Reconciler(work, parts, claim_seconds=CLAIM)
         started.append(Replica(work, OutboundHandlers(work, {one.vpd: one.accounts for one in trusts}), reconciler))
@@ -133,9 +133,9 @@ class Lms:
         self.sites = {vpd: SandboxLms(folder / f"{vpd}.sqlite", vpd) for vpd in vpds}
         self.doors = {vpd: Door(create_app(site, token="token")) for vpd, site in self.sites.items()}
 
-    async def make(self, trust: TrustConfig) -> Site:
+    async def make(self, trust: TrustConfig) -> LmsDrivers:
         driver = SandboxDriver("http://lms", "token", self.doors[trust.vpd])
-        return Site(driver, driver, driver)
+        return LmsDrivers(driver, driver, driver)
 
     def accounts(self, vpd: str) -> list[str]:
         return [account["idnumber"] for account in self.sites[vpd].accounts()]

@@ -9,7 +9,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts import due
-from services.outbound.accounts.due import Asked
+from services.outbound.accounts.due import WorkQuery
 from shared.db.engine import make_engine
 from tests.service.plans import most_rows, never_analysed
 
@@ -49,7 +49,7 @@ async def gate(connection: AsyncConnection, upto: int, vpd: str = "991", stream:
 
 
 async def told(connection: AsyncConnection, *vpds: str, jobs: bool = True, held: bool = False) -> set[str]:
-    return await due.trusts(connection, dict.fromkeys(vpds or ("991", "992"), Asked(jobs, held)), DAY, NOW)
+    return await due.find_trusts_with_work(connection, dict.fromkeys(vpds or ("991", "992"), WorkQuery(jobs, held)), DAY, NOW)
 
 
 async def test_an_account_is_due_once_its_file_is_accounted_for_and_only_in_its_trust(

@@ -20,9 +20,9 @@ from sqlalchemy import text
 from sqlalchemy.engine import make_url
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from services.ingest.handlers import Accountant
+from services.ingest.handlers import FileAccountant
 from services.ingest.schema import METADATA as INGEST
-from services.ingest.telling import tell_files
+from services.ingest.telling import publish_files
 from services.outbound.handlers import QUEUE, OutboundHandlers
 from services.people.schema import METADATA as PEOPLE
 from shared import events
@@ -31,13 +31,13 @@ from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from shared.db.migrate import login
-from shared.db.unit import Unit, Work
+from shared.db.unit import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause, Person
 from shared.messaging.consumer import Consumer, Progress
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS, OUTCOMES, RECORDS
-from shared.retelling.retelling import Retelling
+from shared.retelling.retelling import StateRepublisher
 from tests.service.outbound.bench import NOON
 
 EXAMPLES = max(8, settings.default.max_examples // 10)  # type: ignore[union-attr]
@@ -76,15 +76,15 @@ class Gates(RuleBasedStateMachine):
         """What has to be folded before the gate of a file opens: the revisions told when its last line was settled."""
         broker = MemoryBroker(tap=self._publish)
         self.run_(broker.start())
-        works = {name: Work(name, engine, broker, FixedClock(NOON)) for name, engine in self.engines.items()}
+        works = {name: UnitOfWorkFactory(name, engine, broker, FixedClock(NOON)) for name, engine in self.engines.items()}
         self.work = works["people"]
-        self.accountant = Accountant(works["ingest"])
+        self.accountant = FileAccountant(works["ingest"])
         self.outbound = [OutboundHandlers(works["outbound"], {}) for _ in range(REPLICAS)]
-        self.consumers = [Consumer(broker, QUEUE, one.on_events, one.give_up) for one in self.outbound]
+        self.consumers = [Consumer(broker, QUEUE, one.on_events, one.dead_letter_event) for one in self.outbound]
         trusts = [TrustConfig(vpd=self.vpd)]
         self.telling = {
-            "people": Retelling(self.work, broker, trusts, {"people": self._tell_again}, PEOPLE),
-            "ingest": Retelling(works["ingest"], broker, trusts, {"files": tell_files}, INGEST),
+            "people": StateRepublisher(self.work, broker, trusts, {"people": self._tell_again}, PEOPLE),
+            "ingest": StateRepublisher(works["ingest"], broker, trusts, {"files": publish_files}, INGEST),
         }
 
     def run_(self, work: Coroutine[Any, Any, Any]) -> Any:
@@ -146,7 +146,7 @@ class Gates(RuleBasedStateMachine):
 
     @rule()
     def outbound_looks_at_its_gates(self) -> None:
-        self.run_(self.outbound[0].gates.open())
+        self.run_(self.outbound[0].barrier_opener.open())
 
     @rule()
     def the_broker_loses_everything(self) -> None:
@@ -157,7 +157,7 @@ class Gates(RuleBasedStateMachine):
             if number == len(self.lines):
                 lines[:] = range(2, self.run_(self._records(number)) + 2)
         for telling in self.telling.values():
-            self.run_(telling.ask(self.vpd, "a.nother", "the broker is empty"))
+            self.run_(telling.request(self.vpd, "a.nother", "the broker is empty"))
 
     @rule(service=st.sampled_from(["people", "ingest"]))
     def a_service_tells_a_page_again(self, service: str) -> None:
@@ -208,7 +208,7 @@ class Gates(RuleBasedStateMachine):
                     self.people[person] = (self.people.get(person, (0, 0))[0] + 1, number)
                     self._tell(unit, person)
                 for line in lines:
-                    unit.settle_record(self._record(number, line), Fate.APPLIED)
+                    unit.set_record_outcome(self._record(number, line), Fate.APPLIED)
                 _fail(fails)
         except FailedError:
             for person in set(people):
@@ -216,7 +216,7 @@ class Gates(RuleBasedStateMachine):
                     known.pop(person, None)
                     known.update({person: held[person]} if person in held else {})
 
-    def _tell(self, unit: Unit, person: str, file: str | None = None) -> None:
+    def _tell(self, unit: UnitOfWork, person: str, file: str | None = None) -> None:
         revision, number = self.people[person]
         broken = (revision + number) % 5 == 0  # PostgreSQL takes no NUL in a text: nobody can fold this one
         if broken:
@@ -225,7 +225,7 @@ class Gates(RuleBasedStateMachine):
         cause = Cause("feed", _name(number) if file is None else file, number)
         unit.emit(events.EmployeeChanged(vpd=self.vpd, cause=cause, person=said), person, revision)
 
-    async def _tell_again(self, unit: Unit, vpd: str, after: str, limit: int) -> str:
+    async def _tell_again(self, unit: UnitOfWork, vpd: str, after: str, limit: int) -> str:
         assert vpd == self.vpd
         assert limit > PEOPLE_TOLD_AT_ONCE
         page = sorted(person for person in self.people if person > after)[:PEOPLE_TOLD_AT_ONCE]

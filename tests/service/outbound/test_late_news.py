@@ -7,9 +7,9 @@ from sqlalchemy import text
 
 from sandbox.lms.operations import Adopt, Reactivate, UpdateAccount
 from services.outbound.lms import refused
-from services.outbound.lms.deferred_results import NewsDesk
+from services.outbound.lms.deferred_results import DeferredResultHandler
 from shared import events
-from shared.lms.writer_port import Answer, News
+from shared.lms.writer_port import OperationResult, DeferredResult
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, somebody
 from tests.service.outbound.conftest import Open
 from tests.service.outbound.test_learning_withdrawn import achieved, states
@@ -18,24 +18,24 @@ from tests.service.outbound.test_learning_withdrawn import achieved, states
 class LateTeller:
     """A channel that has news until they are noted."""
 
-    def __init__(self, *news: News) -> None:
+    def __init__(self, *news: DeferredResult) -> None:
         self.told = list(news)
 
     async def check(self) -> list[Any]:
         return []
 
-    async def news(self) -> list[News]:
+    async def fetch_deferred_results(self) -> list[DeferredResult]:
         return list(self.told)
 
-    async def noted(self) -> None:
+    async def acknowledge_results(self) -> None:
         self.told.clear()
 
     async def close(self) -> None:
         pass
 
 
-def refusal(kind: Literal["account", "evidence"], key: str) -> News:
-    return News(kind, key, Answer("rejected", "too-late"))
+def refusal(kind: Literal["account", "evidence"], key: str) -> DeferredResult:
+    return DeferredResult(kind, key, OperationResult("rejected", "too-late"))
 
 
 async def one(outbound: OutboundBench, statement: str) -> Any:
@@ -47,7 +47,7 @@ async def test_a_late_refusal_of_an_account_is_noted_and_told_and_then_forgotten
     async with bench() as outbound:
         await outbound.night(somebody())
         late = LateTeller(refusal("account", f"{VPD}-9000001"))
-        assert await NewsDesk(outbound.work, VPD, [late]).run() == 1
+        assert await DeferredResultHandler(outbound.work, VPD, [late]).run() == 1
         assert tuple(await one(outbound, "SELECT refused, seen FROM outbound.accounts")) == ("too-late", None)
         (told,) = outbound.of(events.DeliveryFailed)
         assert (told.subject, told.code) == (f"{VPD}-9000001", "too-late")
@@ -58,7 +58,7 @@ async def test_a_late_refusal_to_close_an_account_leaves_it_known_as_open(bench:
     async with bench() as outbound:
         await outbound.night(somebody())
         await outbound.night(somebody(state="leaver", revision=2, termination_date="2026-03-02"))
-        await NewsDesk(outbound.work, VPD, [LateTeller(refusal("account", f"{VPD}-9000001"))]).run()
+        await DeferredResultHandler(outbound.work, VPD, [LateTeller(refusal("account", f"{VPD}-9000001"))]).run()
         refused, seen = await one(outbound, "SELECT refused, seen FROM outbound.accounts")
         assert (refused, seen["suspended"]) == ("too-late", False)
 
@@ -66,14 +66,14 @@ async def test_a_late_refusal_to_close_an_account_leaves_it_known_as_open(bench:
 async def test_an_account_of_which_a_change_was_refused_late_is_sent_again_and_closed_in_time(bench: Open) -> None:
     async with bench() as outbound:
         await outbound.night(somebody(email="new@trust.example"))
-        kept = News("account", f"{VPD}-9000001", Answer("rejected", "email-taken", there=True))
-        await NewsDesk(outbound.work, VPD, [LateTeller(kept)]).run()
+        kept = DeferredResult("account", f"{VPD}-9000001", OperationResult("rejected", "email-taken", account_exists=True))
+        await DeferredResultHandler(outbound.work, VPD, [LateTeller(kept)]).run()
         former = outbound.account() | {"email": "old@trust.example"}
         said = {name: former[name] for name in ("idnumber", "username", "firstname", "lastname", "email")}
         outbound.lms.apply([UpdateAccount(operation="update_account", account_type="PERM", **said)])
         await outbound.night(somebody(revision=2, email="new@trust.example"))
         assert (outbound.account()["email"], outbound.account()["lastname"]) == ("new@trust.example", "Placeholder")
-        await NewsDesk(outbound.work, VPD, [LateTeller(kept)]).run()
+        await DeferredResultHandler(outbound.work, VPD, [LateTeller(kept)]).run()
         await outbound.night(somebody(state="leaver", revision=3, termination_date="2026-03-02"))
         assert outbound.account()["suspended"]
 
@@ -81,12 +81,12 @@ async def test_an_account_of_which_a_change_was_refused_late_is_sent_again_and_c
 async def test_an_account_that_was_not_closed_after_all_is_closed_the_next_day(
     bench: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(refused, "SOME", 0)  # as where refusals are always known late
+    monkeypatch.setattr(refused, "DAILY_SAMPLE_SIZE", 0)  # as where refusals are always known late
     async with bench() as outbound:
         await outbound.night(somebody())
         await outbound.night(somebody(state="leaver", revision=2, termination_date="2026-03-02"))
         outbound.lms.apply([Reactivate(operation="reactivate", idnumber=f"{VPD}-9000001")])
-        await NewsDesk(outbound.work, VPD, [LateTeller(refusal("account", f"{VPD}-9000001"))]).run()
+        await DeferredResultHandler(outbound.work, VPD, [LateTeller(refusal("account", f"{VPD}-9000001"))]).run()
         await outbound.settle()
         assert not outbound.account()["suspended"]
         outbound.later(days=1)
@@ -109,7 +109,7 @@ async def test_a_late_refusal_of_evidence_makes_the_delivery_refused(bench: Open
             )
         )
         await outbound.settle()
-        await NewsDesk(outbound.work, VPD, [LateTeller(refusal("evidence", "12000001"))]).run()
+        await DeferredResultHandler(outbound.work, VPD, [LateTeller(refusal("evidence", "12000001"))]).run()
         state = tuple(await one(outbound, "SELECT state, code FROM outbound.deliveries"))
         assert state == ("refused", "too-late")
 
@@ -117,8 +117,8 @@ async def test_a_late_refusal_of_evidence_makes_the_delivery_refused(bench: Open
 async def test_what_was_taken_changes_nothing(bench: Open) -> None:
     async with bench() as outbound:
         await outbound.night(somebody())
-        late = LateTeller(News("account", f"{VPD}-9000001", Answer("applied")))
-        assert await NewsDesk(outbound.work, VPD, [late]).run() == 0
+        late = LateTeller(DeferredResult("account", f"{VPD}-9000001", OperationResult("applied")))
+        assert await DeferredResultHandler(outbound.work, VPD, [late]).run() == 0
         assert (await one(outbound, "SELECT refused FROM outbound.accounts")).refused == ""
         assert outbound.of(events.DeliveryFailed) == []
 
@@ -129,7 +129,7 @@ async def test_news_whose_noting_failed_are_noted_once_the_database_is_back(
     async with bench() as outbound:
         await outbound.night(somebody())
         late = LateTeller(refusal("account", f"{VPD}-9000001"))
-        desk = NewsDesk(outbound.work, VPD, [late])
+        desk = DeferredResultHandler(outbound.work, VPD, [late])
         with monkeypatch.context() as patch:
             patch.setattr(outbound.work, "unit", _away)
             with pytest.raises(ConnectionError):
@@ -151,8 +151,8 @@ async def test_training_that_found_no_account_yet_arrives_once_an_import_has_mad
         await outbound.settle()
         assert (await states(outbound))["12000002"] == ("refused", "unknown-account")
         outbound.lms.apply([Adopt(operation="adopt", account=account, idnumber=f"{VPD}-9000001")])
-        made = News("account", f"{VPD}-9000001", Answer("applied"))
-        assert await NewsDesk(outbound.work, VPD, [LateTeller(made)]).run() == 0
+        made = DeferredResult("account", f"{VPD}-9000001", OperationResult("applied"))
+        assert await DeferredResultHandler(outbound.work, VPD, [LateTeller(made)]).run() == 0
         await outbound.settle()
         assert (await states(outbound))["12000002"][0] == "delivered"
         assert (await one(outbound, "SELECT refused FROM outbound.accounts")).refused == ""

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 from shared import events
 from shared.lms.products.sandbox.writer import SandboxDriver
-from shared.lms.writer_port import Answer, Certification
+from shared.lms.writer_port import OperationResult, Certification
 from tests.service.outbound.bench import somebody
 from tests.service.outbound.conftest import Open
 from tests.service.outbound.test_learning_withdrawn import achieved, states
@@ -19,8 +19,8 @@ class EndsAtOnce:
         self.check, self.close = driver.check, driver.close
         self.add_evidence = driver.add_evidence
 
-    async def record_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
-        refused = Answer("rejected", "run-out")
+    async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
+        refused = OperationResult("rejected", "run-out")
         taken = iter(await self._driver.record_completion([one for one in certifications if one.completed_on > "2026"]))
         return [next(taken) if one.completed_on > "2026" else refused for one in certifications]
 

@@ -7,7 +7,7 @@ from sqlalchemy import text
 
 from shared import events
 from shared.lms.products.sandbox.writer import SandboxDriver
-from shared.lms.writer_port import Answer, Certification, Evidence, Finding
+from shared.lms.writer_port import OperationResult, Certification, Evidence, Finding
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, outbound_bench, somebody
 from tests.service.outbound.conftest import Open
 
@@ -19,19 +19,19 @@ class Guarded:
         self._driver = driver
         self.asked = 0
 
-    async def record_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
+    async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         answers = []
         for one in certifications:
             self.asked += 1
             found = await self._driver.find_account(one.idnumber)
             refused = found is not None and found.suspended
             taken = (
-                [Answer("rejected", "account-suspended")] if refused else await self._driver.record_completion([one])
+                [OperationResult("rejected", "account-suspended")] if refused else await self._driver.record_completion([one])
             )
             answers += taken
         return answers
 
-    async def add_evidence(self, evidence: Sequence[Evidence]) -> list[Answer]:
+    async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         return await self._driver.add_evidence(evidence)
 
     async def check(self) -> list[Finding]:

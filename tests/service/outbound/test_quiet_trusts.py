@@ -6,7 +6,7 @@ from typing import Any
 
 from sqlalchemy import event, text
 
-from shared.lms.writer_port import Answer, News
+from shared.lms.writer_port import OperationResult, DeferredResult
 from tests.service.outbound.bench import VPD, OutboundBench, somebody
 from tests.service.outbound.conftest import Open
 from tests.service.outbound.test_late_news import LateTeller
@@ -55,7 +55,7 @@ async def test_a_look_for_late_news_alone_does_not_look_for_work(bench: Open) ->
         with asked(outbound) as statements:
             await outbound.reconciler.run()
         assert not any("FROM outbound.accounts a WHERE a.vpd = $1" in one for one in statements)
-        late.told.append(News("account", f"{VPD}-9000001", Answer("rejected", "too-late")))
+        late.told.append(DeferredResult("account", f"{VPD}-9000001", OperationResult("rejected", "too-late")))
         async with outbound.work.engine.begin() as connection:
             await connection.execute(text("UPDATE outbound.sites SET news_at = clock_timestamp()"))
         assert await outbound.reconciler.run() == 1

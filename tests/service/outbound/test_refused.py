@@ -7,13 +7,13 @@ import httpx2
 import pytest
 from fastapi import FastAPI
 
-from sandbox.lms.values import Answer
+from sandbox.lms.values import SandboxResult
 from services.outbound.accounts.api import make_people_router
 from services.outbound.lms import refused
 from shared import events
-from shared.attention.matters import What
-from shared.db.engine import Reader
-from shared.lms.writer_port import News
+from shared.attention.matters import IssueKind
+from shared.db.engine import TrustReader
+from shared.lms.writer_port import DeferredResult
 from tests.service.outbound.accounts.conftest import many, suspended
 from tests.service.outbound.accounts.test_attention import told
 from tests.service.outbound.accounts.test_jobs import FOLLOW, job, organisation
@@ -34,14 +34,14 @@ class Refusing:
         self.asked = 0
         monkeypatch.setattr(outbound.lms, "apply", self)
 
-    def __call__(self, operations: Sequence[Any]) -> list[Answer]:
+    def __call__(self, operations: Sequence[Any]) -> list[SandboxResult]:
         refuses = [
             self.code and one.operation in self._operations and (self.only is None or one.idnumber in self.only)
             for one in operations
         ]
         self.asked += sum(map(bool, refuses))
         return [
-            Answer(status="rejected", code=self.code, reason="no") if no else self._apply([one])[0]
+            SandboxResult(status="rejected", code=self.code, reason="no") if no else self._apply([one])[0]
             for one, no in zip(operations, refuses, strict=True)
         ]
 
@@ -78,7 +78,7 @@ async def test_a_refusal_is_told_once_however_often_it_is_repeated_and_again_whe
 async def test_each_reason_is_put_to_the_test_by_a_few_and_all_follow_when_the_lms_takes_one(
     bench: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(refused, "SOME", 1)
+    monkeypatch.setattr(refused, "DAILY_SAMPLE_SIZE", 1)
     async with bench() as outbound:
         lms = Refusing(outbound, monkeypatch, "ensure_account")
         await outbound.night(*many(5))
@@ -122,7 +122,7 @@ async def test_accounts_that_could_not_be_closed_do_not_keep_those_of_others_ope
 async def test_a_refused_change_does_not_keep_an_account_open_beyond_its_day(
     bench: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(refused, "SOME", 0)
+    monkeypatch.setattr(refused, "DAILY_SAMPLE_SIZE", 0)
     async with bench(accounts={"suspend_after_days": 30}) as outbound:
         await outbound.night(somebody())
         Refusing(outbound, monkeypatch, "update_account")
@@ -158,10 +158,10 @@ async def test_refused_training_needs_somebody_all_the_time_until_the_lms_takes_
         await outbound.night(somebody())
         await outbound.hear(achieved())
         await outbound.settle()
-        refusal = (What.LEARNING_REFUSED, 1, (await states(outbound))["12000002"][1])
+        refusal = (IssueKind.LEARNING_REFUSED, 1, (await states(outbound))["12000002"][1])
         assert await told(outbound) == {refusal}
         async with outbound.work.engine.begin() as connection:
-            await refused.try_all(connection, VPD)
+            await refused.retry_all(connection, VPD)
         assert await told(outbound) == {refusal}
         await outbound.settle()
         assert await told(outbound) == {refusal}
@@ -176,7 +176,7 @@ async def test_refused_training_needs_somebody_all_the_time_until_the_lms_takes_
 async def try_the_site(outbound: OutboundBench) -> None:
     """Do what the console's page does after somebody has put something right."""
     app = FastAPI()
-    app.include_router(make_people_router(outbound.work, Reader(outbound.work.engine, "outbound"), outbound.reconciler))
+    app.include_router(make_people_router(outbound.work, TrustReader(outbound.work.engine, "outbound"), outbound.reconciler))
     async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://outbound") as client:
         done = await client.post(f"/v1/trusts/{VPD}/site/try", json={"who": "a.nother", "why": "FIRE was added"})
         assert done.status_code == 200
@@ -185,10 +185,10 @@ async def try_the_site(outbound: OutboundBench) -> None:
 class Importing(OnlyTakes):
     """Says later what became of what it took."""
 
-    async def news(self) -> list[News]:
+    async def fetch_deferred_results(self) -> list[DeferredResult]:
         return []
 
-    async def noted(self) -> None:
+    async def acknowledge_results(self) -> None:
         pass
 
 

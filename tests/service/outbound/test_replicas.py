@@ -10,8 +10,8 @@ from sqlalchemy import text
 
 from sandbox.totara.http import create_app as totara_app
 from sandbox.totara.site import SandboxTotara
-from services.outbound.lms.circuit import LONGEST_WAIT
-from services.outbound.lms.site import Site
+from services.outbound.lms.circuit import MAX_BACKOFF_SECONDS
+from services.outbound.lms.site import LmsDrivers
 from shared.config import TrustConfig
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
 from tests.service.outbound.bench import somebody, wait
@@ -68,9 +68,9 @@ async def test_what_a_process_leaves_in_the_middle_another_finishes_and_makes_no
     silent = Silent(site)
     doors = [silent, Door(totara_app(site))]
 
-    async def make(_: TrustConfig) -> Site:
+    async def make(_: TrustConfig) -> LmsDrivers:
         door = doors.pop(0)
-        return Site(TotaraGraphql(rig_totara.GRAPHQL, lambda: site.settings.client_secret, transport=door), None, None)
+        return LmsDrivers(TotaraGraphql(rig_totara.GRAPHQL, lambda: site.settings.client_secret, transport=door), None, None)
 
     async with replicas(database, passwords, [TrustConfig.model_validate({"vpd": "901"})], make) as [one, other]:
         await one.tell("901", *PEOPLE)
@@ -92,7 +92,7 @@ async def test_a_failure_that_is_no_lms_s_is_passed_on_and_keeps_no_other_trust_
 ) -> None:
     lms = Lms(tmp_path, "901", "902")
 
-    async def make(trust: TrustConfig) -> Site:
+    async def make(trust: TrustConfig) -> LmsDrivers:
         if trust.vpd == "901":
             raise ZeroDivisionError
         return await lms.make(trust)
@@ -117,17 +117,17 @@ async def test_a_site_that_is_to_be_left_alone_is_left_alone_by_every_process_al
     lms = Lms(tmp_path, "901")
     async with replicas(database, passwords, lms.trusts, lms.make, 3) as [one, other, new]:
         await one.tell("901", FERN)
-        lms.sites["901"].outage(True)
+        lms.sites["901"].set_outage(True)
         for _ in range(8):
-            await wait(one.work.engine, LONGEST_WAIT)
+            await wait(one.work.engine, MAX_BACKOFF_SECONDS)
             await one.settle()
         asked = lms.doors["901"].calls
-        lms.sites["901"].outage(False)
+        lms.sites["901"].set_outage(False)
         for process in (other, new):
             assert await process.takes_over() == 0
             assert process.reconciler.waiting == one.reconciler.waiting == {"901": "LMS_UNAVAILABLE"}
         assert lms.doors["901"].calls == asked
-        await wait(one.work.engine, LONGEST_WAIT)
+        await wait(one.work.engine, MAX_BACKOFF_SECONDS)
         await new.settle()
         assert lms.accounts("901") == ["901-9000001"]
         for process in (one, other, new):
@@ -141,7 +141,7 @@ async def test_a_site_stays_with_the_process_that_knows_it_while_that_shows_sign
     lms = Lms(tmp_path, "901")
     made: list[str] = []
 
-    async def make(trust: TrustConfig) -> Site:
+    async def make(trust: TrustConfig) -> LmsDrivers:
         made.append(trust.vpd)
         return await lms.make(trust)
 
@@ -151,7 +151,7 @@ async def test_a_site_stays_with_the_process_that_knows_it_while_that_shows_sign
             # Longer than a lease and without work, so that only its renewal keeps the site with this process.
             for _ in range(3):
                 await wait(one.work.engine, CLAIM / 2)
-                one.reconciler._next_sign = 0.0
+                one.reconciler._next_renewal = 0.0
                 assert await one.reconciler.run() == 0
             await other.tell("901", renamed(FERN, revision, last_name=f"Name{revision}"), file_no=revision)
             assert await other.settle() == 0

@@ -12,9 +12,9 @@ from sqlalchemy import text
 from sqlalchemy.exc import DBAPIError
 
 from esrbridge.embedded import as_role
-from services.outbound.lms.circuit import MISCONFIGURED_WAIT
-from services.outbound.lms.driver_store import Records, SiteMemory
-from services.outbound.lms.site import make_site
+from services.outbound.lms.circuit import MISCONFIGURED_BACKOFF_SECONDS
+from services.outbound.lms.driver_store import DriverStore, DriverStateStorage
+from services.outbound.lms.site import create_drivers
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from tests.service.outbound.bench import somebody, wait
@@ -40,8 +40,8 @@ async def importing(
     trust = TrustConfig.model_validate({"vpd": "999", "lms": lms, "accounts": dict(accounts)})
     async with replicas(database, passwords, [trust]) as started:
         for number, process in enumerate(started):
-            records, files = Records(process.work.engine, "999"), folder / f"machine-{number}"
-            process.reconciler.trusts["999"]._make_site = partial(make_site, trust, files, place.clock, records)
+            records, files = DriverStore(process.work.engine, "999"), folder / f"machine-{number}"
+            process.reconciler.trusts["999"]._make_site = partial(create_drivers, trust, files, place.clock, records)
         yield started
 
 
@@ -90,11 +90,11 @@ async def test_what_a_released_installation_remembers_is_taken_over_by_whoever_l
     async with importing(place, tmp_path, database, passwords) as [first, second]:
         await first.settle()
         former.unlink()
-        held = await SiteMemory(second.work.engine, "999", "totara-hr-import").load()
+        held = await DriverStateStorage(second.work.engine, "999", "totara-hr-import").load()
         assert held["user/999-1"] == ["af7b992d923fb605290a51faee9bd02a", 1795328100]
         assert held["sent/user"] == [[["999-1", False]]]
         await second.takes_over()
-        assert await SiteMemory(second.work.engine, "999", "totara-hr-import").load() == held
+        assert await DriverStateStorage(second.work.engine, "999", "totara-hr-import").load() == held
 
 
 async def test_a_file_of_a_released_installation_that_cannot_be_read_is_named_and_the_site_left_alone(
@@ -111,19 +111,19 @@ async def test_a_file_of_a_released_installation_that_cannot_be_read_is_named_an
         (finding,) = (await one(first.work, "SELECT findings FROM outbound.sites")).findings
         assert finding["sentence"] == f"{former} is not what the driver of HR Import remembers; remove it"
         former.unlink()
-        await wait(first.work.engine, MISCONFIGURED_WAIT)
+        await wait(first.work.engine, MISCONFIGURED_BACKOFF_SECONDS)
         await first.settle()
         assert "999-9000001" in (place.ready / "user.csv").read_text()
 
 
 async def test_a_notebook_keeps_a_change_whole_or_not_at_all(database: str, passwords: Mapping[str, str]) -> None:
     engine = make_engine(as_role(database, "outbound", passwords["outbound"]), name="tests", pool=2)
-    memory = SiteMemory(engine, "999", "d")
+    memory = DriverStateStorage(engine, "999", "d")
     await memory.save({"a/1": [1, {"b": None}], "a/2": "x", "c/": False})
     assert await memory.load() == {"a/1": [1, {"b": None}], "a/2": "x", "c/": False}
     with pytest.raises(DBAPIError):
         await memory.save({"a/1": None, "a/2": "y", "a/3": "\0"})
     await memory.save({"a/1": None, "a/2": 3})
     assert await memory.load() == {"a/2": 3, "c/": False}
-    assert await SiteMemory(engine, "999", "e").load() == await SiteMemory(engine, "998", "d").load() == {}
+    assert await DriverStateStorage(engine, "999", "e").load() == await DriverStateStorage(engine, "998", "d").load() == {}
     await engine.dispose()

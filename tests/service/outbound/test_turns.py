@@ -8,12 +8,12 @@ from typing import Any
 from sandbox.moodle.http import create_app as moodle_app
 from sandbox.moodle.site import TOKEN
 from sandbox.totara.http import create_app as totara_app
-from services.outbound.lms.site import Site
+from services.outbound.lms.site import LmsDrivers
 from shared.config import TrustConfig
 from shared.lms.products.moodle.writer import MoodleRest
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
-from shared.lms.throttle import Throttled
+from shared.lms.throttle import RateLimitedTransport
 from tests.service.outbound.replicas import CLAIM, FERN, ROWAN, Door, Lms, MakeSite, renamed, replicas
 from tests.unit.shared.lms.conformance import rig_moodle, rig_totara
 
@@ -25,10 +25,10 @@ def paced(lms: Lms) -> tuple[MakeSite, list[float]]:
     async def sleep(seconds: float) -> None:
         slept.append(seconds)
 
-    async def make(trust: TrustConfig) -> Site:
-        way = Throttled(lms.doors[trust.vpd], 1, sleep=sleep)
+    async def make(trust: TrustConfig) -> LmsDrivers:
+        way = RateLimitedTransport(lms.doors[trust.vpd], 1, sleep=sleep)
         driver = SandboxDriver("http://lms", "token", way)
-        return Site(driver, driver, driver, way)
+        return LmsDrivers(driver, driver, driver, way)
 
     return make, slept
 
@@ -76,9 +76,9 @@ async def test_processes_that_work_in_turns_decide_nothing_by_what_a_site_was_be
     site = rig_totara.new_site(tmp_path)
     site.settings.emails_shown = True
 
-    async def make(_: TrustConfig) -> Site:
+    async def make(_: TrustConfig) -> LmsDrivers:
         door = Door(totara_app(site))
-        return Site(TotaraGraphql(rig_totara.GRAPHQL, lambda: site.settings.client_secret, transport=door), None, None)
+        return LmsDrivers(TotaraGraphql(rig_totara.GRAPHQL, lambda: site.settings.client_secret, transport=door), None, None)
 
     trust = TrustConfig.model_validate({"vpd": "901"})
     async with replicas(database, passwords, [trust], make) as [one, other]:
@@ -99,9 +99,9 @@ async def test_processes_that_work_in_turns_decide_nothing_by_what_a_site_was_be
 ) -> None:
     site = rig_moodle.furnished(tmp_path)
 
-    async def make(_: TrustConfig) -> Site:
+    async def make(_: TrustConfig) -> LmsDrivers:
         door = Door(moodle_app(site))
-        return Site(MoodleRest(rig_moodle.settings(), (), lambda: TOKEN, transport=door), None, None)
+        return LmsDrivers(MoodleRest(rig_moodle.settings(), (), lambda: TOKEN, transport=door), None, None)
 
     def middle_name() -> Any:
         (found,) = [one for one in site.accounts() if one["idnumber"] == "901-9000001"]

@@ -51,7 +51,7 @@ async def test_a_gate_stays_shut_until_the_last_event_of_its_file_is_heard(outbo
     assert metric(outbound, "esrbridge_gates_waiting") == 1
 
     await hear(outbound, change(2), "3.2")
-    assert await outbound.handlers.gates.open() == 1
+    assert await outbound.handlers.barrier_opener.open() == 1
     assert await outbound.settle() > 0
     assert metric(outbound, "esrbridge_gates_waiting") == 0
 
@@ -75,12 +75,12 @@ async def test_the_gate_of_a_file_waits_for_that_of_the_file_before(outbound: Ou
 async def test_a_gate_opens_without_events_that_never_came_and_that_is_counted(outbound: OutboundBench) -> None:
     await hear(outbound, change(), "3.1")
     await hear(outbound, complete(Told("people", 3, 2)))
-    assert await outbound.handlers.gates.open() == 0
+    assert await outbound.handlers.barrier_opener.open() == 0
 
     async with outbound.work.engine.begin() as connection:
         for table in ("heard", "waiting"):
             await connection.execute(text(f"UPDATE outbound.{table} SET heard_at = now() - interval '61 minutes'"))
 
-    assert await outbound.handlers.gates.open() == 1
+    assert await outbound.handlers.barrier_opener.open() == 1
     assert metric(outbound, "esrbridge_gates_forced_total") == 1
     assert await outbound.settle() > 0

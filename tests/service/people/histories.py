@@ -19,14 +19,14 @@ from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
 from services.competency.handlers import CompetencyHandlers
 from services.outbound.handlers import OutboundHandlers
-from services.outbound.lms.site import Site
+from services.outbound.lms.site import LmsDrivers
 from services.outbound.reconcile import Reconciler
 from services.outbound.trust import TrustReconciler
 from services.people.handlers import PeopleHandlers
 from shared import events, records
 from shared.clock import FixedClock
 from shared.config import BridgeConfig, TrustConfig
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.events import Cause
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.messaging.memory import MemoryBroker
@@ -196,9 +196,9 @@ class Stage:
     outbound: OutboundHandlers
     reconciler: Reconciler
     lms: SandboxLms
-    site: Site
+    site: LmsDrivers
     clock: FixedClock
-    work: Work
+    work: UnitOfWorkFactory
     competency_engine: AsyncEngine
     said: list[Message] = field(default_factory=list)
     news: list[Message] = field(default_factory=list)
@@ -216,14 +216,14 @@ class Stage:
             for name in names:
                 lms.add_certification(name, name)
         driver = SandboxDriver("http://lms", "t", httpx2.ASGITransport(create_app(lms, token="t")))
-        site = Site(driver, driver, driver)
+        site = LmsDrivers(driver, driver, driver)
         names = ("people", "competency", "outbound")
-        works = {name: Work(name, engines[name], broker, clock) for name, broker in zip(names, brokers, strict=True)}
+        works = {name: UnitOfWorkFactory(name, engines[name], broker, clock) for name, broker in zip(names, brokers, strict=True)}
         work, config = works["outbound"], BridgeConfig(trusts=(trust,))
         people, competency = PeopleHandlers(works["people"], config), CompetencyHandlers(works["competency"], config)
         outbound = OutboundHandlers(work, {vpd: trust.accounts})
 
-        async def make() -> Site:
+        async def make() -> LmsDrivers:
             return site
 
         reconciler = Reconciler(work, [TrustReconciler(work, trust, make)])
@@ -306,8 +306,8 @@ async def _map(competency: CompetencyHandlers, vpd: str) -> None:
     """Define what is mapped, and apply the mappings."""
     first = File(1, FIRST_DAY, tuple(map(history_learning.definition, (history_learning.FIRE, history_learning.SAFE))))
     await competency.on_records(first.messages(vpd, "competency"))
-    await competency.desk.draft(vpd, history_learning.MAPPINGS, "tests", "they are trained in the LMS")
-    await competency.desk.apply(vpd, "tests", "checked")
+    await competency.mapping_commands.save_draft(vpd, history_learning.MAPPINGS, "tests", "they are trained in the LMS")
+    await competency.mapping_commands.apply(vpd, "tests", "checked")
 
 
 def _to(*heard: list[Message]) -> Callable[[Message], None]:

@@ -16,7 +16,7 @@ from shared import records
 from shared.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.events import DuplicatePersonSuspected, Event, HierarchyChanged, Person, PersonEvent, decode
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
@@ -34,7 +34,7 @@ class Rig:
     """One replica of the service and what it told. ``replica`` makes another on the same database."""
 
     people: PeopleHandlers
-    work: Work
+    work: UnitOfWorkFactory
     clock: FixedClock
     told: list[Event] = field(default_factory=list)
     dead: list[Message] = field(default_factory=list)
@@ -77,7 +77,7 @@ class Rig:
 
     async def person(self, person_id: str, vpd: str = VPD) -> Person:
         async with self.work.engine.begin() as connection:
-            return (await store.lock(connection, [(vpd, person_id)]))[vpd, person_id].person
+            return (await store.lock_people(connection, [(vpd, person_id)]))[vpd, person_id].person
 
     async def rows(self, table: str, columns: str) -> list[tuple[Any, ...]]:
         async with self.work.engine.connect() as connection:
@@ -136,7 +136,7 @@ async def rigged(
     try:
         rigs = []
         for _ in range(replicas):
-            work = Work("people", engine, broker, clock)
+            work = UnitOfWorkFactory("people", engine, broker, clock)
             rigs.append(Rig(PeopleHandlers(work, config), work, clock, told, dead, sent_on))
         yield rigs
     finally:

@@ -6,13 +6,13 @@ from datetime import UTC, datetime
 
 import pytest
 
-from services.ingest.source import Line, Place
+from services.ingest.source import SourceLine, FileOffset
 from services.ingest.splitting import bundling
-from services.ingest.splitting.bundling import Bundling
-from services.ingest.splitting.turns import Turn
+from services.ingest.splitting.bundling import Bundler
+from services.ingest.splitting.turns import SplitLease
 from shared import records
 from shared.accounting import Fate
-from shared.bundles.known import Known
+from shared.bundles.known import UnchangedRecordFilter
 from shared.errors import RecordError
 from shared.messaging.message import Message
 from tests.service.people.draws import LAST, emptied, history
@@ -25,18 +25,18 @@ STORED = "entity, key, slice, owner, file, file_no, line, data"
 def bundled(messages: Sequence[Message]) -> list[Message]:
     """Put the records of one file into bundles, as ``ingest`` does."""
     first = messages[0]
-    turn = Turn(
-        VPD, first.file, "", "esr", "feed", first.file_no, len(messages), Place(), 0, datetime.now(UTC), bundled=True
+    turn = SplitLease(
+        VPD, first.file, "", "esr", "feed", first.file_no, len(messages), FileOffset(), 0, datetime.now(UTC), bundled=True
     )
-    made = Bundling(turn, first.timestamp)
+    made = Bundler(turn, first.timestamp)
     for one in messages:
-        assert made.add(Line(one.line, one.type, dict(records.decode(one).fields), Place()))
-    return made.take()
+        assert made.add(SourceLine(one.line, one.type, dict(records.decode(one).fields), FileOffset()))
+    return made.flush()
 
 
 async def take_bundled(rig: Rig, messages: Sequence[Message]) -> list[int]:
     """Handle a file that came in bundles; return the lines that were sent on."""
-    known = Known("people", rig.work)
+    known = UnchangedRecordFilter("people", rig.work)
     for bundle in bundled(messages):
         await known.on_bundles([bundle])
     sent_on = rig.sent_on.copy()
@@ -49,13 +49,13 @@ async def take_bundled(rig: Rig, messages: Sequence[Message]) -> list[int]:
 
 async def fates(rig: Rig, file_no: int) -> dict[int, Fate]:
     async with rig.work.engine.connect() as connection:
-        blocks = await rig.work.ledger.blocks(connection, (VPD, f"F{file_no:04d}.DAT"))
+        blocks = await rig.work.ledger.list_blocks(connection, (VPD, f"F{file_no:04d}.DAT"))
     return {one.line: one.fate for block in blocks for one in block.lines()}
 
 
 @pytest.fixture
 def small_bundles(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(bundling, "SIZE", 7)
+    monkeypatch.setattr(bundling, "BUNDLE_SIZE", 7)
 
 
 async def test_what_is_known_is_unchanged_and_has_the_version_of_the_last_file(
@@ -94,7 +94,7 @@ async def test_a_record_that_is_sent_on_is_the_message_that_would_have_been_sent
     async with rigged(module_database, passwords) as (rig,):
         await emptied(rig)
         messages = rig.messages(person(), assignment())
-        await Known("people", rig.work).on_bundles(bundled(messages))
+        await UnchangedRecordFilter("people", rig.work).on_bundles(bundled(messages))
         assert [(one.type, one.body, one.line) for one in rig.sent_on] == [
             (one.type, one.body, one.line) for one in messages
         ]
@@ -142,7 +142,7 @@ async def test_a_bundle_that_cannot_be_handled_is_taken_apart_and_no_record_lost
         await emptied(rig)
         messages = rig.messages(person(), assignment())
         (bundle,) = bundled(messages)
-        await Known("people", rig.work).give_up(bundle, QUEUE, RecordError("R901", "odd"))
+        await UnchangedRecordFilter("people", rig.work).handle_failure(bundle, QUEUE, RecordError("R901", "odd"))
         assert [one.body for one in rig.sent_on] == [one.body for one in messages]
         assert rig.dead == []
 
@@ -150,7 +150,7 @@ async def test_a_bundle_that_cannot_be_handled_is_taken_apart_and_no_record_lost
 async def test_what_is_no_bundle_is_dead_lettered(module_database: str, passwords: Mapping[str, str]) -> None:
     async with rigged(module_database, passwords) as (rig,):
         odd = Message(exchange="esr.bundles", type=QUEUE, message_id="odd", vpd=VPD, body=b"{}")
-        await Known("people", rig.work).give_up(odd, QUEUE, RecordError("R901", "odd"))
+        await UnchangedRecordFilter("people", rig.work).handle_failure(odd, QUEUE, RecordError("R901", "odd"))
         assert [(one.queue, one.code) for one in rig.dead] == [(QUEUE, "R901")]
 
 

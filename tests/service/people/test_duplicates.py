@@ -67,15 +67,15 @@ async def test_one_thing_in_common_is_no_suspicion(rig: Rig, other: dict[str, st
 
 
 async def test_what_a_crowd_has_in_common_tells_nobody_apart(rig: Rig) -> None:
-    await rig.take(*(human(str(number), ni_number="") for number in range(pairs.MOST_ALIKE + 1)))
+    await rig.take(*(human(str(number), ni_number="") for number in range(pairs.MAX_SHARED_RECORDS + 1)))
     assert await suspects(rig) == []
     await rig.take(human("100", ni_number=""))
     assert await suspects(rig) == []
 
 
 async def test_as_many_as_may_be_one_family_are_compared(rig: Rig) -> None:
-    await rig.take(*(human(str(number), ni_number="") for number in range(pairs.MOST_ALIKE)))
-    assert len(await suspects(rig)) == pairs.MOST_ALIKE * (pairs.MOST_ALIKE - 1) / 2
+    await rig.take(*(human(str(number), ni_number="") for number in range(pairs.MAX_SHARED_RECORDS)))
+    assert len(await suspects(rig)) == pairs.MAX_SHARED_RECORDS * (pairs.MAX_SHARED_RECORDS - 1) / 2
 
 
 async def test_the_same_human_in_two_trusts_is_nobodys_concern(rig: Rig) -> None:
@@ -143,7 +143,7 @@ async def test_those_who_may_be_the_same_are_looked_up_by_index(rig: Rig) -> Non
     asked = {"vpd": [VPD], "person_id": ["a"], "ni_number": ["X7"], "birth": ["1990-01-15"], "name": ["mockford"]}
     async with rig.work.engine.begin() as connection:
         await connection.execute(crowd)
-        plan = await connection.execute(text(f"EXPLAIN {pairs._LOOKALIKES.text}"), asked)
+        plan = await connection.execute(text(f"EXPLAIN {pairs._CANDIDATES.text}"), asked)
         steps = " ".join(row[0] for row in plan)
     assert "facts_by_ni_number" in steps
     assert "facts_by_birth_and_name" in steps
@@ -157,7 +157,7 @@ async def test_those_who_may_be_the_same_are_looked_up_by_index(rig: Rig) -> Non
 async def test_same_points_the_record_that_does_not_stand_for_the_human_to_the_one_that_does(rig: Rig) -> None:
     await rig.take(human("1", "APL"), application("1"), human("2"), assignment("2"))
     rig.names()
-    said = await rig.people.desk.decide(VPD, "2", "1", "same", **WHO)
+    said = await rig.people.commands.decide_duplicate(VPD, "2", "1", "same", **WHO)
     assert said == {"person_id": "1", "other_person_id": "2", "state": "same"}
     assert ((await rig.person("1")).same_as, (await rig.person("2")).same_as) == ("2", "")
     assert rig.names() == ["ApplicantOffered 1"]
@@ -166,7 +166,7 @@ async def test_same_points_the_record_that_does_not_stand_for_the_human_to_the_o
 
 async def test_the_record_that_stands_for_the_human_changes_with_what_they_are(rig: Rig) -> None:
     await rig.take(human("1"), human("2", "APL"), application("2"))
-    await rig.people.desk.decide(VPD, "1", "2", "same", **WHO)
+    await rig.people.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
     assert (await rig.person("2")).same_as == "1"
     rig.told.clear()
     await rig.take(human("1", "EX_EMP"), file_no=9)
@@ -177,16 +177,16 @@ async def test_the_record_that_stands_for_the_human_changes_with_what_they_are(r
 
 async def test_of_three_records_of_one_human_the_newest_hire_stands(rig: Rig) -> None:
     await rig.take(*(human(one, hire_date=f"20{one}-01-01") for one in ("20", "22", "21")))
-    await rig.people.desk.decide(VPD, "20", "21", "same", **WHO)
-    await rig.people.desk.decide(VPD, "21", "22", "same", **WHO)
+    await rig.people.commands.decide_duplicate(VPD, "20", "21", "same", **WHO)
+    await rig.people.commands.decide_duplicate(VPD, "21", "22", "same", **WHO)
     assert [(await rig.person(one)).same_as for one in ("20", "21", "22")] == ["22", "22", ""]
-    await rig.people.desk.decide(VPD, "21", "22", "undo", **WHO)
+    await rig.people.commands.decide_duplicate(VPD, "21", "22", "undo", **WHO)
     assert [(await rig.person(one)).same_as for one in ("20", "21", "22")] == ["21", "", ""]
 
 
 async def test_different_is_remembered_and_not_asked_again(rig: Rig) -> None:
     await rig.take(human("1"), human("2", last_name="Rowan"))
-    await rig.people.desk.decide(VPD, "1", "2", "different", **WHO)
+    await rig.people.commands.decide_duplicate(VPD, "1", "2", "different", **WHO)
     rig.names()
     await rig.take(human("2"))
     assert rig.names() == ["EmployeeChanged 2"]
@@ -195,8 +195,8 @@ async def test_different_is_remembered_and_not_asked_again(rig: Rig) -> None:
 
 async def test_undo_opens_the_question_again_and_every_decision_is_written_down(rig: Rig) -> None:
     await rig.take(human("1"), human("2"))
-    await rig.people.desk.decide(VPD, "1", "2", "same", **WHO)
-    await rig.people.desk.decide(VPD, "1", "2", "undo", "kim", "they are twins")
+    await rig.people.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
+    await rig.people.commands.decide_duplicate(VPD, "1", "2", "undo", "kim", "they are twins")
     assert (await suspects(rig))[0][3] == "open"
     assert {(await rig.person(one)).same_as for one in ("1", "2")} == {""}
     assert await rig.rows("actions", "id, action, subject, who, why") == [
@@ -215,6 +215,6 @@ async def test_what_cannot_be_decided_is_refused_and_changes_nothing(
     await rig.take(human("1"), human("2"))
     before = await rig.final()
     with pytest.raises(DecisionError):
-        await rig.people.desk.decide(VPD, one, other, decision, "sam", why)  # type: ignore[arg-type]
+        await rig.people.commands.decide_duplicate(VPD, one, other, decision, "sam", why)  # type: ignore[arg-type]
     assert await rig.final() == before
     assert await rig.rows("actions", "id") == []

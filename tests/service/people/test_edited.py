@@ -20,7 +20,7 @@ async def test_an_edited_record_replaces_the_original_that_was_stored_and_could_
         await rig.take(person("1"), person("2"))
         (wrong,) = rig.messages(assignment("1", "81", effective_start="2062-01-01"))
         with monkeypatch.context() as patch:
-            patch.setattr(rig.people.deriver, "people", fail)
+            patch.setattr(rig.people.deriver, "update_people", fail)
             with pytest.raises(RuntimeError):
                 await rig.people.on_records([wrong])
         edited = msgspec.structs.replace(wrong, body=records.encode(assignment("2", "81")[1]), replay=1)

@@ -19,7 +19,7 @@ async def test_who_lost_an_assignment_is_derived_though_the_batch_failed_after_i
         assert [job.assignment_id for job in (await rig.person("1")).jobs] == ["81"]
         corrected = rig.messages(assignment("2", "81"))
         with monkeypatch.context() as patch:
-            patch.setattr(rig.people.deriver, "people", fail)
+            patch.setattr(rig.people.deriver, "update_people", fail)
             with pytest.raises(ConnectionError):
                 await rig.people.on_records(corrected)
         await rig.people.on_records(corrected)

@@ -8,7 +8,7 @@ import pytest
 
 from services.people import store
 from services.people.deriver import NO_CAUSE
-from services.people.reading import deletion_of, fact_of
+from services.people.reading import parse_deletion, parse_fact
 from shared import records
 from shared.db.facts import FactStore
 from shared.errors import DecisionError
@@ -35,7 +35,7 @@ async def test_the_first_restriction_is_applied_at_once(database: str, passwords
         await rig.take(*staff())
         assert await states(rig) == {"1": "employee", "2": "out_of_scope", "3": "out_of_scope", "4": "employee"}
         assert rig.names() == ["EmployeeHired 1", "EmployeeHired 4"]
-        told = await rig.people.desk.restriction(VPD, 10)
+        told = await rig.people.commands.show_restriction(VPD, 10)
     assert told["applied"]["content"] == {"exclude": {"payrolls": ["Bank"]}}
     assert (told["applied"]["who"], told["waiting"], told["effect"]) == ("bridge.yaml", None, {})
 
@@ -49,28 +49,28 @@ async def test_a_changed_restriction_waits_shows_its_effect_and_is_applied_with_
         rig.file_no = 7
         await rig.take(person("5"), assignment("5", payroll_name="Bank"))
         assert (await states(rig))["5"] == "employee"
-        told = await rig.people.desk.restriction(VPD, 2)
+        told = await rig.people.commands.show_restriction(VPD, 2)
         assert (told["applied"]["content"], told["waiting"]) == ({}, {"exclude": {"payrolls": ["Bank"]}})
         assert told["effect"] == {
             "employee to out_of_scope": {"people": 2, "person_ids": ["2", "5"]},
             "applicant to out_of_scope": {"people": 1, "person_ids": ["3"]},
         }
         rig.names()
-        assert (await rig.people.desk.restrict(VPD, "sam", "bank staff have their own LMS"))["people"] == 5
+        assert (await rig.people.commands.apply_restriction(VPD, "sam", "bank staff have their own LMS"))["people"] == 5
         await rig.settle()
         assert sorted(rig.names()) == ["ApplicantWithdrawn 3", "EmployeeTerminated 2", "EmployeeTerminated 5"]
-        again = await rig.people.desk.restriction(VPD, 2)
+        again = await rig.people.commands.show_restriction(VPD, 2)
         assert (again["waiting"], again["applied"]["why"]) == (None, "bank staff have their own LMS")
         assert [(one["who"], one["action"]) for one in again["history"]] == [("sam", "restrict")]
         with pytest.raises(DecisionError):
-            await rig.people.desk.restrict(VPD, "sam", "once more")
+            await rig.people.commands.apply_restriction(VPD, "sam", "once more")
 
 
 async def test_a_restriction_widened_again_brings_people_back(database: str, passwords: Mapping[str, str]) -> None:
     async with rigged(database, passwords, BANK) as (rig,):
         await rig.take(*staff())
     async with rigged(database, passwords) as (rig,):
-        await rig.people.desk.restrict(VPD, "sam", "all of them")
+        await rig.people.commands.apply_restriction(VPD, "sam", "all of them")
         await rig.settle()
         assert sorted(rig.names()) == ["ApplicantOffered 3", "EmployeeHired 2"]
 
@@ -95,14 +95,14 @@ async def test_a_restriction_is_applied_after_those_are_derived_who_are_at_it_un
 ) -> None:
     async with rigged(database, passwords) as (one,), rigged(database, passwords, BANK) as (other,):
         await one.take(person("0"), assignment("0", payroll_name="Bank"))
-        batch = records.sort_out(one.messages(person("1"), assignment("1", payroll_name="Bank")), fact_of, deletion_of)
-        await FactStore("people").commit(one.work.engine, batch, store.enqueue_losers)
+        batch = records.sort_out(one.messages(person("1"), assignment("1", payroll_name="Bank")), parse_fact, parse_deletion)
+        await FactStore("people").commit(one.work.engine, batch, store.enqueue_former_owners)
         async with one.work.unit() as unit:
-            rules = await one.people.deriver.hold(unit, [VPD])
-            applying = asyncio.create_task(other.people.desk.restrict(VPD, "sam", "bank staff learn elsewhere"))
+            rules = await one.people.deriver.lock_rules(unit, [VPD])
+            applying = asyncio.create_task(other.people.commands.apply_restriction(VPD, "sam", "bank staff learn elsewhere"))
             await asyncio.wait([applying], timeout=0.5)
             assert not applying.done()
-            await one.people.deriver.people(unit, rules, {(VPD, "1"): NO_CAUSE})
+            await one.people.deriver.update_people(unit, rules, {(VPD, "1"): NO_CAUSE})
         assert (await applying)["people"] == 2
         await other.settle()
         assert await states(one) == {"0": "out_of_scope", "1": "out_of_scope"}

@@ -17,18 +17,18 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.embedded import as_role
 from services.ingest.arrival.archive import Archive
-from services.ingest.arrival.collect import Collector
-from services.ingest.arrival.door import Door
-from services.ingest.non_staff.files import NonStaffFiles
-from services.outbound.delivery.files import Deliverer
+from services.ingest.arrival.collect import FileCollector
+from services.ingest.arrival.door import InboxScanner
+from services.ingest.non_staff.files import NonStaffFileSource
+from services.outbound.delivery.files import FileDeliverer
 from shared.clock import FixedClock
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.lms import LmsSettings
 from shared.config_types.connections import Connection
 from shared.db.engine import make_engine
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
-from shared.transport.rounds import Pace
+from shared.transport.rounds import PollSettings
 from tests.integration.transport.servers import SERVERS, Server, ftps, make_key, openssh
 
 CLOCK = FixedClock(datetime(2026, 3, 3, 6, tzinfo=UTC))
@@ -123,41 +123,41 @@ def config(connections: Mapping[str, Connection], folder: str = "esr") -> Bridge
     return BridgeConfig(trusts=(TrustConfig(vpd="998"),)).model_copy(update={"trusts": tuple(trusts)})
 
 
-def work(service: str, engine: AsyncEngine) -> Work:
-    return Work(service, engine, MemoryBroker(), CLOCK)
+def work(service: str, engine: AsyncEngine) -> UnitOfWorkFactory:
+    return UnitOfWorkFactory(service, engine, MemoryBroker(), CLOCK)
 
 
-Collect = Callable[..., Collector]
+Collect = Callable[..., FileCollector]
 
 
-Deliver = Callable[..., Deliverer]
-
-
-@pytest.fixture
-def door(engine_of: Open, files: Path, vpd: str) -> Door:
-    sources = {(vpd, folder): NonStaffFiles() for folder in ("esr", "lms")}
-    return Door(work("ingest", engine_of("ingest")), sources, files, Archive(files / "archive"), 0)
+Deliver = Callable[..., FileDeliverer]
 
 
 @pytest.fixture
-def collector(engine_of: Open, files: Path, vpd: str, now: Now, door: Door) -> Collect:
-    def make(connection: Connection, *, settle: float = 0, folder: str = "esr", **others: Connection) -> Collector:
+def door(engine_of: Open, files: Path, vpd: str) -> InboxScanner:
+    sources = {(vpd, folder): NonStaffFileSource() for folder in ("esr", "lms")}
+    return InboxScanner(work("ingest", engine_of("ingest")), sources, files, Archive(files / "archive"), 0)
+
+
+@pytest.fixture
+def collector(engine_of: Open, files: Path, vpd: str, now: Now, door: InboxScanner) -> Collect:
+    def make(connection: Connection, *, settle: float = 0, folder: str = "esr", **others: Connection) -> FileCollector:
         said = config({vpd: connection} | others, folder)
-        return Collector(work("ingest", engine_of("ingest")), said, files, settle, door.would_lose, Pace(clock=now))
+        return FileCollector(work("ingest", engine_of("ingest")), said, files, settle, door.would_overwrite, PollSettings(clock=now))
 
     return make
 
 
 @pytest.fixture
 def deliverer(engine_of: Open, files: Path, vpd: str, now: Now) -> Deliver:
-    def make(connection: Connection, *, folder: str = "esr", **others: Connection) -> Deliverer:
+    def make(connection: Connection, *, folder: str = "esr", **others: Connection) -> FileDeliverer:
         said = config({vpd: connection} | others, folder)
-        return Deliverer(work("outbound", engine_of("outbound")), said, files, Pace(clock=now))
+        return FileDeliverer(work("outbound", engine_of("outbound")), said, files, PollSettings(clock=now))
 
     return make
 
 
-async def all_of(job: Collector | Deliverer) -> None:
+async def all_of(job: FileCollector | FileDeliverer) -> None:
     """Run a job as the one-shot mode does: until it has nothing to do."""
     while await job.run():
         pass
@@ -167,7 +167,7 @@ def names(folder: Path) -> list[str]:
     return sorted(path.name for path in folder.iterdir()) if folder.exists() else []
 
 
-def carried(job: str, vpd: str, *replicas: Collector | Deliverer) -> float:
+def carried(job: str, vpd: str, *replicas: FileCollector | FileDeliverer) -> float:
     labels = {"job": job, "vpd": vpd, "folder": "esr"}
     registries = [replica._work.metrics.registry for replica in replicas]
     return sum(registry.get_sample_value("esrbridge_connection_files_total", labels) or 0 for registry in registries)

@@ -8,12 +8,12 @@ import pytest
 from sqlalchemy import event, insert, select
 
 from esrbridge.local.processes import free_ports
-from services.ingest.arrival.collect import Collector
-from services.ingest.arrival.door import Door
+from services.ingest.arrival.collect import FileCollector
+from services.ingest.arrival.door import InboxScanner
 from services.ingest.schema import COLLECTED
 from shared.config_types.connections import Connection
 from shared.errors import StorageUnavailableError
-from shared.transport.rounds import Pace
+from shared.transport.rounds import PollSettings
 from tests.integration.transport.servers import Cable, Server, ftps
 from tests.service.transport.conftest import (
     BIG,
@@ -68,7 +68,7 @@ async def test_a_file_comes_in_once_however_often_we_look_and_start(
 
 
 async def test_a_name_that_comes_again_with_other_content_is_fetched_again(
-    server: Server, vpd: str, files: Path, collector: Collect, door: Door
+    server: Server, vpd: str, files: Path, collector: Collect, door: InboxScanner
 ) -> None:
     connection = server.connection(vpd)
     for content, mtime in ((b"first", 1_000_000_000), (b"second", 1_000_000_000), (b"SECOND", 1_000_000_060)):
@@ -80,7 +80,7 @@ async def test_a_name_that_comes_again_with_other_content_is_fetched_again(
 
 
 async def test_a_file_that_could_not_be_archived_yet_is_not_lost_to_the_next_of_its_name(
-    ssh: Server, vpd: str, files: Path, collector: Collect, door: Door, now: Now
+    ssh: Server, vpd: str, files: Path, collector: Collect, door: InboxScanner, now: Now
 ) -> None:
     job = collector(ssh.connection(vpd, remove=True))
     out, here = ssh.root / vpd / "Out", files / vpd / "from-esr" / "A.DAT"
@@ -104,11 +104,11 @@ async def test_a_file_that_could_not_be_archived_yet_is_not_lost_to_the_next_of_
 
 
 async def test_thousands_of_old_names_cost_no_more_queries_than_one(
-    servers: dict[str, Server], vpd: str, engine_of: Open, files: Path, now: Now, door: Door
+    servers: dict[str, Server], vpd: str, engine_of: Open, files: Path, now: Now, door: InboxScanner
 ) -> None:
     connection = servers["folder"].connection(vpd)
     engine = engine_of("ingest")
-    job = Collector(work("ingest", engine), config({vpd: connection}), files, 0, door.would_lose, Pace(clock=now))
+    job = FileCollector(work("ingest", engine), config({vpd: connection}), files, 0, door.would_overwrite, PollSettings(clock=now))
     out = servers["folder"].root / vpd / "Out"
     statements: list[str] = []
     event.listen(engine.sync_engine, "before_cursor_execute", lambda *said: statements.append(said[2]))

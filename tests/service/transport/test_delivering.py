@@ -8,10 +8,10 @@ import pytest
 from sqlalchemy import select
 
 from esrbridge.local.processes import free_ports
-from services.ingest.arrival.collect import Collector
-from services.outbound.delivery.files import Deliverer
+from services.ingest.arrival.collect import FileCollector
+from services.outbound.delivery.files import FileDeliverer
 from services.outbound.schema import DELIVERED
-from shared.transport.rounds import Pace
+from shared.transport.rounds import PollSettings
 from tests.integration.transport.servers import SERVERS, Cable, Server, openssh
 from tests.service.transport.conftest import BIG, Deliver, Now, Open, all_of, carried, config, names, put, without, work
 from tests.support.disks import small_disk
@@ -108,9 +108,9 @@ async def test_many_connections_at_once_do_not_wait_for_each_others_database(
     for one in several:
         put(ssh.root / one / "Out", A=b"1")
         put(files / one / "to-esr", B=b"1")
-    for service, make in (("ingest", Collector), ("outbound", Deliverer)):
-        more = {"settle_seconds": 0, "would_lose": door.would_lose} if make is Collector else {}
-        job = make(work(service, engine_of(service, pool=6)), config(several), files, **more, pace=Pace(clock=now))
+    for service, make in (("ingest", FileCollector), ("outbound", FileDeliverer)):
+        more = {"settle_seconds": 0, "would_lose": door.would_overwrite} if make is FileCollector else {}
+        job = make(work(service, engine_of(service, pool=6)), config(several), files, **more, pace=PollSettings(clock=now))
         await asyncio.wait_for(all_of(job), 30)
         assert job.waiting == {}
     assert [names(files / one / "from-esr") + names(ssh.root / one / "In") for one in several] == [

@@ -16,11 +16,11 @@ from esrbridge.once import run_once
 from services.ingest import main as ingest
 from services.outbound import main as outbound
 from shared.config import BridgeConfig
-from shared.db.engine import Reader
-from shared.db.unit import Work
+from shared.db.engine import TrustReader
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.service.component import Component, Context
-from shared.service.loops import Loops
+from shared.service.loops import ServiceLoops
 from shared.service.web import health_routes
 from tests.integration.transport.servers import Server, make_key, openssh
 from tests.service.transport.conftest import CLOCK, Open, config, names, put
@@ -31,10 +31,10 @@ def context(service: str, engine: AsyncEngine, said: BridgeConfig, files: Path) 
     return Context(
         embedded=True,
         config=said,
-        work=Work(service, engine, broker, CLOCK),
+        work=UnitOfWorkFactory(service, engine, broker, CLOCK),
         broker=broker,
         clock=CLOCK,
-        reader=Reader(engine, service),
+        reader=TrustReader(engine, service),
         files=files,
         archive=files / "archive",
     )
@@ -63,7 +63,7 @@ async def test_the_services_collect_and_deliver_by_themselves(ssh: Server, files
     def arrived() -> bool:
         return names(files / vpd / "from-esr") == ["A.DAT"] and names(ssh.root / vpd / "In") == ["B.DAT"]
 
-    async with Loops(only("collect", coming), 0.05).running(), Loops(only("deliver", going), 0.05).running():
+    async with ServiceLoops(only("collect", coming), 0.05).running(), ServiceLoops(only("deliver", going), 0.05).running():
         assert await asyncio.to_thread(wait_until, arrived, 20)
 
 
@@ -127,7 +127,7 @@ async def test_health_tells_which_connection_waits_and_the_service_is_ready_all_
     make_key(tmp_path / "stranger")
     said = config({"997": ssh.connection("997", key_file=tmp_path / "stranger")})
     built = context("ingest", engine_of("ingest"), said, files)
-    loops = Loops(only("collect", ingest.build(built)), 0.05)
+    loops = ServiceLoops(only("collect", ingest.build(built)), 0.05)
     app = FastAPI()
     app.include_router(health_routes("ingest", built, loops, SimpleNamespace(faults=())))
     async with (

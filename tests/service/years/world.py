@@ -24,19 +24,19 @@ from sandbox.totara.site import SandboxTotara
 from services.competency.handlers import CompetencyHandlers
 from services.outbound.accounts import due
 from services.outbound.handlers import OutboundHandlers
-from services.outbound.lms.circuit import BUSY_WAIT
-from services.outbound.lms.site import Site
+from services.outbound.lms.circuit import BUSY_BACKOFF_SECONDS
+from services.outbound.lms.site import LmsDrivers
 from services.outbound.reconcile import Reconciler
 from services.outbound.towards_esr import store
-from services.outbound.towards_esr.rules import decide
+from services.outbound.towards_esr.rules import decide_next_step
 from services.outbound.trust import TrustReconciler
 from shared import events, records
 from shared.clock import LONDON, FixedClock
 from shared.config import BridgeConfig, CompletionPolicy, TrustConfig
 from shared.config.mappings import MappingSet
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.lms.products.totara.completion_upload.writer import CompletionUpload
-from shared.lms.products.totara.drop_folder import FolderSlot
+from shared.lms.products.totara.drop_folder import LocalDropFolder
 from shared.lms.products.totara.settings import CompletionUploadSettings
 from shared.lms.writer_port import Account
 from shared.messaging.memory import MemoryBroker
@@ -194,7 +194,7 @@ class World:
             said.append(_message(events.FileCompleted(vpd=VPD, cause=cause, status="completed", records=1)))
         await self.outbound.on_events(said)
         for _ in range(1000):
-            await wait(self.engine, BUSY_WAIT)  # for a file to be taken
+            await wait(self.engine, BUSY_BACKOFF_SECONDS)  # for a file to be taken
             done_now = await self.reconciler.run()
             taken = self._upload()
             if not done_now and not taken and not self.reconciler.waiting:
@@ -220,9 +220,9 @@ class World:
     async def _tell_esr(self, day: date) -> None:
         """Take what may leave for ESR, as its file brings it; ESR works an expiry out where it is told none."""
         async with self.engine.begin() as connection:
-            keys = await store.due(connection, VPD, day, ("", ""), 10_000)
-            for row in await store.cases(connection, VPD, keys):
-                following = decide(row.wanted, row.items, row.whose, POLICY, day)
+            keys = await store.lock_pending(connection, VPD, day, ("", ""), 10_000)
+            for row in await store.load_cases(connection, VPD, keys):
+                following = decide_next_step(row.desired, row.items, row.person_summary, POLICY, day)
                 if following.change is None or row.state != "waiting":
                     continue
                 await connection.execute(_TAKE, {"person_id": row.person_id, "key": row.key})
@@ -306,20 +306,20 @@ async def make_world(
         totara.add_certification(one, method, window=WINDOW, minimum=MINIMUM if method == "fixed" else "")  # type: ignore[arg-type]
     ready = folder / "ready"
     ready.mkdir(parents=True)
-    work = Work("outbound", engines["outbound"], brokers[1], clock)
+    work = UnitOfWorkFactory("outbound", engines["outbound"], brokers[1], clock)
 
     async def held(idnumber: str) -> Account | None:
         async with engines["outbound"].connect() as connection:
-            return await due.last_seen(connection, VPD, idnumber)
+            return await due.load_last_accepted(connection, VPD, idnumber)
 
-    upload = CompletionUpload(CompletionUploadSettings(), VPD, FolderSlot(ready, ready), clock, held)
+    upload = CompletionUpload(CompletionUploadSettings(), VPD, LocalDropFolder(ready, ready), clock, held)
 
-    async def site() -> Site:
-        return Site(new_graphql(totara), None, upload)
+    async def site() -> LmsDrivers:
+        return LmsDrivers(new_graphql(totara), None, upload)
 
     trust = TrustConfig.model_validate({"vpd": VPD})
     competency = CompetencyHandlers(
-        Work("competency", engines["competency"], brokers[0], clock), BridgeConfig(trusts=(trust,))
+        UnitOfWorkFactory("competency", engines["competency"], brokers[0], clock), BridgeConfig(trusts=(trust,))
     )
     world = World(
         dice,
@@ -345,8 +345,8 @@ async def _begin(world: World, brought: float) -> None:
             for key, name in NAMES.items()
         ]
     )  # fmt: skip
-    await world.competency.desk.draft(VPD, MAPPINGS, "tests", "they are trained in both")
-    await world.competency.desk.apply(VPD, "tests", "checked")
+    await world.competency.mapping_commands.save_draft(VPD, MAPPINGS, "tests", "they are trained in both")
+    await world.competency.mapping_commands.apply(VPD, "tests", "checked")
     hired = [_message(_hired(person, world.file_no)) for person in world.people]
     await world.competency.on_events(hired)
     world.said += hired

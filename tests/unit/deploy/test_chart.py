@@ -7,7 +7,7 @@ import yaml
 
 from shared.db.releases import SERVICES
 from shared.messaging.topology import QUEUES
-from shared.service.runtime import START_SECONDS
+from shared.service.runtime import STARTUP_TIMEOUT_SECONDS
 from shared.service.web import health_routes
 from tests.unit.deploy.chart import CHART, NAME, VALUES, of_kind, pods, rendered, selects
 
@@ -67,7 +67,7 @@ def test_a_service_is_asked_what_it_answers_and_has_time_to_find_its_neighbours(
     offered = {route.path for route in health_routes(service, None, None, None).routes}
     probes = {name: container[f"{name}Probe"] for name in ("startup", "liveness", "readiness")}
     assert {probe["httpGet"]["path"] for probe in probes.values()} <= offered
-    assert probes["startup"]["periodSeconds"] * probes["startup"]["failureThreshold"] > START_SECONDS
+    assert probes["startup"]["periodSeconds"] * probes["startup"]["failureThreshold"] > STARTUP_TIMEOUT_SECONDS
     assert probes["readiness"]["httpGet"]["path"] == "/health/serving"
     assert container["args"] == ["serve", service]
 

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from esrbridge.settings.passwords import service_passwords
-from services.console.limits import Limits
+from services.console.limits import DeadLetterLimits
 from shared.config import load_config
 from shared.db.engine import make_engine
 from shared.db.releases import SERVICES
@@ -49,7 +49,7 @@ def test_every_setting_of_a_service_can_be_given_and_no_other():
     with helm.Chart.load(CHART) as chart:
         allowed = set(chart.schema["$defs"]["env"]["propertyNames"]["then"]["enum"])
     known = {f"ESRBRIDGE_{name.upper()}" for name in Settings.model_fields.keys() - OF_THE_CHART - {"now"}}
-    assert allowed == known | {f"ESRBRIDGE_DEAD_{name.upper()}" for name in Limits.model_fields}
+    assert allowed == known | {f"ESRBRIDGE_DEAD_{name.upper()}" for name in DeadLetterLimits.model_fields}
 
 
 def test_a_service_has_what_holds_for_all_and_what_holds_for_it():

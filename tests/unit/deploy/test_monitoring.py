@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from shared.attention.matters import URGENT, What
+from shared.attention.matters import URGENT_KINDS, IssueKind
 
 ROOT = Path(__file__).parents[3]
 THERE = ROOT / "deploy" / "monitoring"
@@ -20,11 +20,11 @@ RULES = {
 PAGE = (ROOT / "docs" / "monitoring.md").read_text("utf-8")
 TITLES = {"critical": "### Pages", "warning": "### Tickets", "info": "### For information"}
 BY_OTHER_METRICS = {
-    What.STEP_LATE: "NightlyStepLate",
-    What.ANSWERS_OVERDUE: "CompletionsOverdue",
-    What.ANSWERS_ODD: "ConfirmationsUnmatched",
-    What.DEAD_LETTERS: "DeadLettersWaitTooLong",
-    What.SETTINGS: "SettingsFaulty",
+    IssueKind.STEP_LATE: "NightlyStepLate",
+    IssueKind.ANSWERS_OVERDUE: "CompletionsOverdue",
+    IssueKind.ANSWERS_ODD: "ConfirmationsUnmatched",
+    IssueKind.DEAD_LETTERS: "DeadLettersWaitTooLong",
+    IssueKind.SETTINGS: "SettingsFaulty",
 }
 """Matters that had a metric of their own before there was one for all."""
 
@@ -44,11 +44,11 @@ def test_an_alert_says_what_is_the_matter_what_to_do_and_where_to_read_on(rule: 
     assert rule["labels"]["severity"] in TITLES
 
 
-@pytest.mark.parametrize("what", What)
-def test_whatever_needs_somebody_raises_an_alert_that_says_the_same_to_do(what: What) -> None:
+@pytest.mark.parametrize("what", IssueKind)
+def test_whatever_needs_somebody_raises_an_alert_that_says_the_same_to_do(what: IssueKind) -> None:
     page, _, place = what.page.partition("#")
     assert place in places(f"docs/{page}")
-    row = f"| `{what}` | {what.meaning} | [{what.advice}]({what.page}) | {'yes ' if what in URGENT else ''}|"
+    row = f"| `{what}` | {what.meaning} | [{what.advice}]({what.page}) | {'yes ' if what in URGENT_KINDS else ''}|"
     assert row in (ROOT / "docs" / "attention.md").read_text("utf-8")
     found = [rule["annotations"] for rule in RULES.values() if f'what="{what}"' in rule["expr"].partition("unless")[0]]
     if what in BY_OTHER_METRICS:

@@ -10,11 +10,11 @@ from rich.console import Console
 from typer.main import get_command
 
 from esrbridge.cli import app
-from esrbridge.folder import chosen, the_one
-from esrbridge.reports.steps import SHOWN_BY, next_step
-from esrbridge.reports.text import show, show_services
+from esrbridge.folder import select_trusts, select_single_vpd
+from esrbridge.reports.steps import COMMAND_BY_ISSUE_KIND, next_step
+from esrbridge.reports.text import print_report, print_service_report
 from esrbridge.targets.target import Target
-from shared.attention.matters import What
+from shared.attention.matters import IssueKind
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.console import GET_ATTENTION
 from shared.errors import ConfigurationError
@@ -35,24 +35,24 @@ def printed(**trusts: dict[str, Any]) -> str:
     """The text of a report on these trusts, on a terminal of 80 columns."""
     screen = Console(file=io.StringIO(), width=80, soft_wrap=True)
     told = {vpd.removeprefix("t"): QUIET | trust for vpd, trust in trusts.items()}
-    show({"trusts": told, "waiting_for": ""}, screen, FOLDER)
+    print_report({"trusts": told, "waiting_for": ""}, screen, FOLDER)
     assert isinstance(screen.file, io.StringIO)
     return screen.file.getvalue()
 
 
-def needing(what: What, code: str = "") -> dict[str, Any]:
+def needing(what: IssueKind, code: str = "") -> dict[str, Any]:
     """What a report says of a trust with one such matter."""
     return {
         "needs_somebody": [{"what": what, "meaning": what.meaning, "advice": what.advice, "number": 1, "code": code}]
     }
 
 
-@pytest.mark.parametrize("what", SHOWN_BY)
-def test_the_next_step_is_a_command_that_takes_a_folder_and_a_trust(what: What) -> None:
+@pytest.mark.parametrize("what", COMMAND_BY_ISSUE_KIND)
+def test_the_next_step_is_a_command_that_takes_a_folder_and_a_trust(what: IssueKind) -> None:
     command: Any = get_command(app)
-    for word in SHOWN_BY[what][0].split():
+    for word in COMMAND_BY_ISSUE_KIND[what][0].split():
         command = command.commands[word]
-    words = next_step(what, "a folder", "951").partition(SHOWN_BY[what][0])[2]
+    words = next_step(what, "a folder", "951").partition(COMMAND_BY_ISSUE_KIND[what][0])[2]
     with command.make_context("esrbridge", shlex.split(words)) as context:
         assert (context.params["target"], context.params["trust"]) == ("a folder", "951")
 
@@ -62,19 +62,19 @@ def test_names_of_files_are_whole_in_80_columns_so_that_they_can_be_copied() -> 
 
 
 def test_under_what_needs_somebody_stands_the_command_that_shows_more() -> None:
-    lines = printed(t951=needing(What.SUSPENSIONS)).splitlines()
-    (at,) = [place for place, line in enumerate(lines) if What.SUSPENSIONS.advice in line]
+    lines = printed(t951=needing(IssueKind.SUSPENSIONS)).splitlines()
+    (at,) = [place for place, line in enumerate(lines) if IssueKind.SUSPENSIONS.advice in line]
     assert lines[at + 1] == "    next: esrbridge accounts held /srv/esr --trust 951"
 
 
 def test_of_running_services_the_next_command_names_the_one_to_ask() -> None:
     screen = Console(file=io.StringIO(), width=80, soft_wrap=True)
-    matters = needing(What.SUSPENSIONS)["needs_somebody"] + needing(What.DEAD_LETTERS)["needs_somebody"]
+    matters = needing(IssueKind.SUSPENSIONS)["needs_somebody"] + needing(IssueKind.DEAD_LETTERS)["needs_somebody"]
     trusts = {
         "951": {"name": "Example Hospital", "needs_somebody": matters, "unread": ["people"]},
         "952": {"name": "Example Clinic", "needs_somebody": [], "unread": []},
     }
-    show_services({"trusts": trusts}, screen, "https://bridge.example")
+    print_service_report({"trusts": trusts}, screen, "https://bridge.example")
     assert isinstance(screen.file, io.StringIO)
     text = screen.file.getvalue()
     assert "    next: esrbridge accounts held OUTBOUND --trust 951\n" in text
@@ -91,14 +91,14 @@ def test_without_a_token_a_service_is_not_asked_and_not_blamed(monkeypatch: pyte
 
 def test_what_an_lms_refuses_is_told_in_its_sentence() -> None:
     findings = [{"code": "configuration", "sentence": "it refuses the token ('lms.token_file')"}]
-    text = printed(t951=needing(What.LMS_WAITS, "LMS_MISCONFIGURED") | {"findings": findings})
+    text = printed(t951=needing(IssueKind.LMS_WAITS, "LMS_MISCONFIGURED") | {"findings": findings})
     assert "configuration: it refuses the token ('lms.token_file')" in text
 
 
 def test_a_report_on_many_trusts_ends_with_those_that_need_somebody() -> None:
-    text = printed(t951={}, t952=needing(What.FILE_HELD, "F006"), t953={"accounts": {"waiting": 2}})
+    text = printed(t951={}, t952=needing(IssueKind.FILE_HELD, "F006"), t953={"accounts": {"waiting": 2}})
     assert text.partition("2 of 3 trusts need somebody\n")[2].splitlines() == [
-        f"  952  {What.FILE_HELD.meaning}",
+        f"  952  {IssueKind.FILE_HELD.meaning}",
         "  953  not everything is done yet",
         "    next: esrbridge status /srv/esr --trust 952",
     ]
@@ -113,9 +113,9 @@ def test_records_that_are_not_listed_are_counted() -> None:
 
 def test_whoever_names_no_trust_or_an_unknown_one_is_told_which_there_are() -> None:
     config = BridgeConfig(trusts=tuple(TrustConfig(vpd=str(vpd)) for vpd in range(951, 973)))
-    assert the_one(config, "960") == "960"
-    assert len(chosen(config, "")) == 22
+    assert select_single_vpd(config, "960") == "960"
+    assert len(select_trusts(config, "")) == 22
     with pytest.raises(ConfigurationError, match=r"with --trust: 951, 952, .*, 970 and 2 more$"):
-        the_one(config, "")
+        select_single_vpd(config, "")
     with pytest.raises(ConfigurationError, match=r"has no trust 999, only 951, 952, "):
-        chosen(config, "999")
+        select_trusts(config, "999")

@@ -9,7 +9,7 @@ import pytest
 from rich.progress import Progress
 from typer.testing import Result
 
-from esrbridge.validation import TextOutlet, validate_path
+from esrbridge.validation import TextReporter, validate_path
 from tests.support.cli import run_cli
 
 NAME = "CS_999_CST_CSC_20260303_00000002.DAT"
@@ -144,7 +144,7 @@ class Bars(Progress):
 def test_a_progress_bar_fills_and_is_taken_away(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = put(tmp_path, *["PRD~1"] * 60_000)
     bars = Bars()
-    assert validate_path(path, "esr-cstf", None, bars, TextOutlet())
+    assert validate_path(path, "esr-cstf", None, bars, TextReporter())
     done, work = zip(*bars.heard, strict=True)
     assert done[-1] == work[-1] == 2 * path.stat().st_size
     assert list(done) == sorted(done)

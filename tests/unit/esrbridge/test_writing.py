@@ -25,7 +25,7 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
 
     def sleep(seconds: float) -> None:
         clock.seconds += seconds
-        assert clock.seconds < 10 * writing.PATIENCE, "it waits for ever"
+        assert clock.seconds < 10 * writing.STABLE_SECONDS, "it waits for ever"
         clock.on_sleep()
 
     clock = SimpleNamespace(seconds=0.0, monotonic=lambda: clock.seconds, sleep=sleep, on_sleep=lambda: None)
@@ -35,16 +35,16 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
 
 def test_a_file_is_waited_for_until_its_writer_closes_it(tmp_path: Path, clock, capsys) -> None:
     with put(tmp_path, "export.csv").open("ab", buffering=0) as file:
-        clock.on_sleep = lambda: file.write(b"more") if clock.seconds < 3 * writing.PATIENCE else file.close()
+        clock.on_sleep = lambda: file.write(b"more") if clock.seconds < 3 * writing.STABLE_SECONDS else file.close()
         wait_for_writers(tmp_path, CONFIG)
-    assert clock.seconds == pytest.approx(3 * writing.PATIENCE, abs=0.5)
+    assert clock.seconds == pytest.approx(3 * writing.STABLE_SECONDS, abs=0.5)
     assert capsys.readouterr().err == "waiting for export.csv, which is still being written\n"
 
 
 def test_a_file_that_is_open_and_stays_as_it_is_is_not_waited_for_long(tmp_path: Path, clock) -> None:
     with put(tmp_path, "export.csv").open("a"):
         wait_for_writers(tmp_path, CONFIG)
-    assert clock.seconds == pytest.approx(writing.PATIENCE, abs=0.5)
+    assert clock.seconds == pytest.approx(writing.STABLE_SECONDS, abs=0.5)
 
 
 def test_ignored_files_and_closed_files_are_not_waited_for(tmp_path: Path, clock, capsys) -> None:

@@ -11,9 +11,9 @@ import pytest
 
 from sandbox.__main__ import main
 from sandbox.catalogue import CATALOGUE, COMPETENCES
-from sandbox.esr.format import lines_of, split
+from sandbox.esr.format import split_lines, split_record
 from sandbox.esr.system import SandboxEsr
-from sandbox.simulate import mappings, simulate
+from sandbox.simulate import default_mappings, simulate
 from shared.errors import ConfigurationError
 
 START = date(2026, 3, 2)
@@ -41,7 +41,7 @@ def test_simulating_again_anywhere_gives_the_same_bytes(tmp_path: Path) -> None:
 
 def test_trusts_differ_from_each_other(tmp_path: Path) -> None:
     simulate(tmp_path, trusts=2, people=30, days=0, seed=7, start=START)
-    one, two = (SandboxEsr(tmp_path / vpd / "sandbox-esr.sqlite", vpd, seed=7).truth() for vpd in ("901", "902"))
+    one, two = (SandboxEsr(tmp_path / vpd / "sandbox-esr.sqlite", vpd, seed=7).inspect() for vpd in ("901", "902"))
     assert one.person("9000001") != two.person("9000001")
 
 
@@ -56,7 +56,7 @@ def test_a_trust_of_one_person_can_be_simulated(tmp_path: Path) -> None:
 
 
 def test_the_mapping_leaves_one_national_and_every_local_competence_out() -> None:
-    mapped = {one["competence"]: one["certification"] for one in mappings()}
+    mapped = {one["competence"]: one["certification"] for one in default_mappings()}
     unmapped = [one.name for one in COMPETENCES if one.name not in mapped]
     assert [one.split("|")[0] for one in unmapped] == ["NHS", "{vpd}", "{vpd}"]
     assert len(set(mapped.values())) == len(mapped) == len(CATALOGUE)
@@ -163,7 +163,7 @@ def test_a_file_that_was_noted_but_not_written_is_written_by_the_next_call(
     assert contents(tmp_path) == {}
     changes = SandboxEsr(tmp_path / "esr.sqlite", "999").write_changes(tmp_path / "out", START + timedelta(days=1))
     assert len(contents(tmp_path)) == 2
-    assert split(lines_of(changes.read_bytes())[0])[4] == "20260302 000000"
+    assert split_record(split_lines(changes.read_bytes())[0])[4] == "20260302 000000"
 
 
 def _no_disk(*_: object) -> None:

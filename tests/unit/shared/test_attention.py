@@ -2,18 +2,18 @@
 
 from datetime import UTC, datetime, timedelta
 
-from shared.attention.figures import figures_of
-from shared.attention.matters import Matter, What
+from shared.attention.figures import build_issue_gauges
+from shared.attention.matters import Issue, IssueKind
 from shared.metrics.registry import Metrics
 
 NOW = datetime(2026, 3, 3, 6, tzinfo=UTC)
 
 
-def read(metrics: Metrics, *matters: Matter) -> None:
-    metrics.snapshots.replace_values(figures_of(matters, NOW))
+def read(metrics: Metrics, *matters: Issue) -> None:
+    metrics.snapshots.replace_values(build_issue_gauges(matters, NOW))
 
 
-def get_count_and_age(metrics: Metrics, vpd: str, what: What, code: str = "") -> tuple[float | None, float | None]:
+def get_count_and_age(metrics: Metrics, vpd: str, what: IssueKind, code: str = "") -> tuple[float | None, float | None]:
     labels = {"vpd": vpd, "what": what.value, "code": code}
     number = metrics.registry.get_sample_value("esrbridge_attention", labels)
     return number, metrics.registry.get_sample_value("esrbridge_attention_seconds", labels)
@@ -21,12 +21,12 @@ def get_count_and_age(metrics: Metrics, vpd: str, what: What, code: str = "") ->
 
 def test_a_matter_is_told_until_the_next_reading_is_without_it_and_other_services_keep_theirs() -> None:
     ingest, outbound = Metrics(), Metrics()
-    held = Matter("T1", What.FILE_HELD, 2, "F006", NOW - timedelta(hours=1))
-    read(ingest, held, Matter("T2", What.FILE_LATE, 0))
-    read(outbound, Matter("T1", What.MATCHES, 3))
-    assert get_count_and_age(ingest, "T1", What.FILE_HELD, "F006") == (2, 3600)
-    assert get_count_and_age(ingest, "T2", What.FILE_LATE) == (None, None)
+    held = Issue("T1", IssueKind.FILE_HELD, 2, "F006", NOW - timedelta(hours=1))
+    read(ingest, held, Issue("T2", IssueKind.FILE_LATE, 0))
+    read(outbound, Issue("T1", IssueKind.MATCHES, 3))
+    assert get_count_and_age(ingest, "T1", IssueKind.FILE_HELD, "F006") == (2, 3600)
+    assert get_count_and_age(ingest, "T2", IssueKind.FILE_LATE) == (None, None)
     read(ingest)
-    assert get_count_and_age(ingest, "T1", What.FILE_HELD, "F006") == (None, None)
-    assert get_count_and_age(outbound, "T1", What.MATCHES) == (3, None)
-    assert get_count_and_age(ingest, "T1", What.MATCHES) == (None, None)
+    assert get_count_and_age(ingest, "T1", IssueKind.FILE_HELD, "F006") == (None, None)
+    assert get_count_and_age(outbound, "T1", IssueKind.MATCHES) == (3, None)
+    assert get_count_and_age(ingest, "T1", IssueKind.MATCHES) == (None, None)

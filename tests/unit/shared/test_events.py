@@ -117,7 +117,7 @@ def test_every_event_that_is_no_mere_base_has_a_name() -> None:
 
 
 def test_names_are_unique_and_say_service_and_event() -> None:
-    assert len(NAMES) == len(TYPES) == sum(len(published) for published in events.catalogue._PUBLISHED.values())
+    assert len(NAMES) == len(TYPES) == sum(len(published) for published in events.catalogue._EVENTS_BY_SERVICE.values())
     assert {name.partition(".")[2] for name in TYPES} == {kind.__name__ for kind in NAMES}
     assert {name.partition(".")[0] for name in TYPES} == {"ingest", "people", "competency", "outbound", "confirmations"}
 

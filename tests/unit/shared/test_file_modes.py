@@ -5,39 +5,39 @@ import stat
 
 import pytest
 
-from esrbridge.commands.compliance import _tell
+from esrbridge.commands.compliance import _write_report
 from services.ingest.arrival.archive import Archive
 from shared.config_types.connections import Connection
-from shared.files import put_file
-from shared.lms.products.totara.drop_folder import make_slot
+from shared.files import write_atomically
+from shared.lms.products.totara.drop_folder import create_drop_folder
 from shared.transport.folder import _write
-from shared.transport.local import Landing
+from shared.transport.local import AtomicDownload
 
 
 def archive(folder):
     (folder.parent / "source").write_bytes(b"x")
-    Archive(folder).keep("999", folder.parent / "source")
+    Archive(folder).store_file("999", folder.parent / "source")
 
 
 def fetch(folder):
-    landing = Landing(folder, "file", 1)
+    landing = AtomicDownload(folder, "file", 1)
     landing.write(b"x")
     landing.finish(0)
 
 
 def put_after_a_crash(folder):
     (folder / ".file.part").touch()
-    put_file(folder / "file", b"x")
+    write_atomically(folder / "file", b"x")
 
 
 WRITERS = {
     "archive": archive,
     "fetched file": fetch,
-    "file for ESR or the LMS": lambda folder: put_file(folder / "file", b"x"),
+    "file for ESR or the LMS": lambda folder: write_atomically(folder / "file", b"x"),
     "over an earlier release's leftover": put_after_a_crash,
     "file on a share": lambda folder: _write(folder / "file", bytes),
-    "HR Import": lambda folder: make_slot(Connection(), folder, folder)._stage("user.csv", b"x"),
-    "compliance export": lambda folder: _tell({"rows": []}, "json", folder / "list.json"),
+    "HR Import": lambda folder: create_drop_folder(Connection(), folder, folder)._stage("user.csv", b"x"),
+    "compliance export": lambda folder: _write_report({"rows": []}, "json", folder / "list.json"),
 }
 
 

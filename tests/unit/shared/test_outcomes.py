@@ -16,7 +16,7 @@ FATES = [
 
 
 def test_fates_come_out_as_they_went_in() -> None:
-    read = outcomes.decode(outcomes.encode(Outcomes.of("999", "A.DAT", FATES)))
+    read = outcomes.decode_outcomes(outcomes.encode_outcomes(Outcomes.of("999", "A.DAT", FATES)))
     assert (read.vpd, read.file) == ("999", "A.DAT")
     assert read.known() == to_ranges(FATES)
 
@@ -27,17 +27,17 @@ def test_a_whole_file_that_was_applied_is_one_range() -> None:
 
 
 def test_a_fate_of_a_newer_release_is_refused() -> None:
-    read = outcomes.decode(b'{"vpd":"999","file":"A.DAT","ranges":[[1,2,239,1]]}')
+    read = outcomes.decode_outcomes(b'{"vpd":"999","file":"A.DAT","ranges":[[1,2,239,1]]}')
     with pytest.raises(ValueError, match="239"):
         read.known()
 
 
 def test_a_member_added_by_a_newer_release_is_not_looked_at() -> None:
-    read = outcomes.decode(b'{"vpd":"999","file":"A.DAT","ranges":[[1,1,16,1]],"new":true}')
+    read = outcomes.decode_outcomes(b'{"vpd":"999","file":"A.DAT","ranges":[[1,1,16,1]],"new":true}')
     assert read.known() == [(1, 1, Fate.APPLIED, 1)]
 
 
 @pytest.mark.parametrize("body", [b"", b"[]", b'{"vpd":"999"}', b'{"vpd":"9","file":"A","ranges":[[1,1]]}'])
 def test_a_body_of_another_shape_is_refused(body: bytes) -> None:
     with pytest.raises(msgspec.DecodeError):
-        outcomes.decode(body)
+        outcomes.decode_outcomes(body)

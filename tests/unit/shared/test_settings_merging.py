@@ -4,7 +4,7 @@ import pytest
 
 from shared.config.reading import read_settings
 from shared.settings.merging import StoredPart, attribute_faults
-from shared.settings.parts import parts_of
+from shared.settings.parts import split_config
 
 SERVED = {vpd: StoredPart(1, {}, leased=True) for vpd in ("991", "992", "console")}
 BROKEN = "vpd: [\n"
@@ -28,7 +28,7 @@ def test_a_file_that_cannot_be_parsed_is_attributed_to_its_trust(tmp_path, files
     (tmp_path / "bridge.yaml").write_text("trusts_from: trusts.d\n")
     for name, content in files.items():
         (tmp_path / "trusts.d" / name).write_text(content)
-    faults = attribute_faults(parts_of(read_settings(tmp_path / "bridge.yaml")), SERVED)
+    faults = attribute_faults(split_config(read_settings(tmp_path / "bridge.yaml")), SERVED)
     assert {
         vpd: [text.partition(":")[0].rpartition("/")[2] for text in texts]
         for vpd, texts in faults.items()
@@ -40,5 +40,5 @@ def test_a_trust_whose_file_is_gone_is_reported_while_another_file_keeps_it_from
     (tmp_path / "trusts.d").mkdir()
     (tmp_path / "bridge.yaml").write_text("trusts_from: trusts.d\n")
     (tmp_path / "trusts.d" / "991.yaml").write_text(BROKEN)
-    [message] = attribute_faults(parts_of(read_settings(tmp_path / "bridge.yaml")), SERVED)["992"]
+    [message] = attribute_faults(split_config(read_settings(tmp_path / "bridge.yaml")), SERVED)["992"]
     assert message.startswith("no readable file names this trust")

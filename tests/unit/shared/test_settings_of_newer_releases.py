@@ -5,22 +5,22 @@ from pathlib import Path
 
 import pytest
 
-from services.people.choices import settings_of
-from shared.config.mappings import from_json
+from services.people.choices import parse_settings
+from shared.config.mappings import mappings_from_json
 from shared.errors import DecisionError
-from shared.settings.parts import CONSOLE, config_of
+from shared.settings.parts import CONSOLE, build_config
 
 
 def test_keys_that_only_a_newer_release_knows_keep_no_replica_from_working() -> None:
     trust = {"vpd": "991", "name": "Example Hospital", "yet_to_come": 1, "lms": {"driver": "files", "odd": {"a": 1}}}
     held = {"991": {"trust": trust, "files": {}}, CONSOLE: {"yet_to_come": True}}
-    (read,) = config_of(held, {}, Path("/etc/esrbridge")).trusts
+    (read,) = build_config(held, {}, Path("/etc/esrbridge")).trusts
     assert (read.vpd, read.name, read.lms.driver) == ("991", "Example Hospital", "files")
-    assert settings_of({"include": {"payrolls": ["Monthly"]}, "yet_to_come": 1}).include.payrolls == ("Monthly",)
+    assert parse_settings({"include": {"payrolls": ["Monthly"]}, "yet_to_come": 1}).include.payrolls == ("Monthly",)
 
 
 def test_mappings_are_read_with_what_a_newer_release_has_said_in_them_only_where_they_were_stored() -> None:
     said = json.loads('{"mappings": [{"competence_id": "1", "certification": "FIRE", "yet_to_come": 1}]}')
-    assert from_json(said, stored=True).mappings[0].certification == "FIRE"
+    assert mappings_from_json(said, stored=True).mappings[0].certification == "FIRE"
     with pytest.raises(DecisionError):
-        from_json(said)
+        mappings_from_json(said)

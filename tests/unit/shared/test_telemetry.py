@@ -14,7 +14,7 @@ import structlog
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from shared.telemetry import ALLOWED, configure_logging
+from shared.telemetry import ALLOWED_KEYS, configure_logging
 
 CANARY = "Zoë Canary-Placeholder"
 
@@ -77,7 +77,7 @@ def test_a_line_is_json_and_says_service_level_event_and_time(written: Log) -> N
 def test_a_key_that_is_not_allowed_never_leaves_the_process(written: Log, key: str) -> None:
     structlog.get_logger().info("x", **{key: CANARY})
     assert "Canary" not in written.text
-    assert set(written.last) <= ALLOWED
+    assert set(written.last) <= ALLOWED_KEYS
 
 
 def test_a_key_bound_earlier_is_no_way_around(written: Log) -> None:
@@ -91,7 +91,7 @@ def test_a_key_bound_earlier_is_no_way_around(written: Log) -> None:
 @given(st.dictionaries(st.text(min_size=1), st.text(min_size=1), max_size=5))
 def test_no_key_whatever_passes_unless_it_is_allowed(written: Log, said: dict[str, str]) -> None:
     structlog.get_logger().info("x", **{key: value for key, value in said.items() if key != "event"})
-    assert set(written.last) <= ALLOWED
+    assert set(written.last) <= ALLOWED_KEYS
 
 
 def test_an_exceptions_text_never_appears_only_its_class_and_places(written: Log) -> None:

@@ -11,7 +11,7 @@ from sqlalchemy.exc import DBAPIError, IntegrityError, InterfaceError, Operation
 from sqlalchemy.exc import TimeoutError as PoolTimeoutError
 
 from shared.errors import BrokerRefusedError, BrokerUnavailableError, LmsUnavailableError, RecordError, UnroutableError
-from shared.transient import code_of, is_transient
+from shared.transient import get_error_code, is_transient
 
 closed = cast("Callable[[str], Exception]", AsyncpgInterfaceError)
 
@@ -89,13 +89,13 @@ def test_an_operational_failure_without_a_state_is_waited_for() -> None:
 def test_a_fault_that_no_value_can_cause_is_waited_for_with_its_reason(state: str, code: str) -> None:
     for kind in (DBAPIError, ProgrammingError, OperationalError):
         assert is_transient(database(state, kind))
-        assert code_of(database(state, kind)) == code
+        assert get_error_code(database(state, kind)) == code
 
 
 def test_a_full_disk_is_no_fault_of_the_database() -> None:
-    assert code_of(OSError(errno.ENOSPC, "no space left on device")) == "STORAGE_UNAVAILABLE"
-    assert code_of(FileNotFoundError(errno.ENOENT, "no such file", "a/b")) == "STORAGE_UNAVAILABLE"
-    assert code_of(ConnectionRefusedError(errno.ECONNREFUSED, "refused")) == "DATABASE_UNAVAILABLE"
+    assert get_error_code(OSError(errno.ENOSPC, "no space left on device")) == "STORAGE_UNAVAILABLE"
+    assert get_error_code(FileNotFoundError(errno.ENOENT, "no such file", "a/b")) == "STORAGE_UNAVAILABLE"
+    assert get_error_code(ConnectionRefusedError(errno.ECONNREFUSED, "refused")) == "DATABASE_UNAVAILABLE"
 
 
 @pytest.mark.parametrize("state", ["21000", "22001", "22021", "22P02", "23505", "23502", "54000"])

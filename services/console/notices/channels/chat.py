@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from services.console.notices.channels.failures import NOT_SENT, TIMEOUT_SECONDS, DeliveryFailure
-from services.console.notices.words import Text
+from services.console.notices.words import NotificationText
 from shared.errors import ConfigurationError
 from shared.network.tls import NOT_TRUSTED, ca_bundle_path
 from shared.saved.secrets import read_secret
@@ -36,7 +36,7 @@ def load_chat_services(address_file: Path) -> list[Any]:
     return list(services)
 
 
-def post_to_chat(address_file: Path, text: Text, console_url: str, finished: set[str]) -> DeliveryFailure | None:
+def post_to_chat(address_file: Path, text: NotificationText, console_url: str, finished: set[str]) -> DeliveryFailure | None:
     """Send to each URL in the file that is not in ``finished``, and add those that need no retry. Blocks.
 
     Returns the failure if there is one, a temporary one before a final one.
@@ -59,7 +59,7 @@ def escape_markdown(text: str) -> str:
     return _MARKUP.sub(r"\\\g<0>", text)
 
 
-def _post(service: Any, text: Text, console_url: str) -> DeliveryFailure | None:  # noqa: ANN401 - an Apprise plugin
+def _post(service: Any, text: NotificationText, console_url: str) -> DeliveryFailure | None:  # noqa: ANN401 - an Apprise plugin
     if service.verify_certificate:
         service.verify_certificate = str(ca_bundle_path())  # plugins pass it to requests as ``verify``
     title, lines, body_format = text.title, _shorten(text.lines), "text"

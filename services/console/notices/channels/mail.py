@@ -14,7 +14,7 @@ from typing import Final
 from services.console.notices.channels.failures import REFUSED, TIMEOUT_SECONDS, DeliveryError, DeliveryFailure
 from services.console.notices.channels.oauth import AccessTokenCache
 from services.console.notices.channels.threads import run_in_own_thread
-from services.console.notices.words import Text
+from services.console.notices.words import NotificationText
 from shared.config.notices import MailServer
 from shared.errors import ConfigurationError
 from shared.network.tls import get_shared_ssl_context
@@ -41,7 +41,7 @@ class Mailer:
         self._tokens = AccessTokenCache(server.oauth) if server.oauth else None
         self._connections = asyncio.Semaphore(MAX_CONNECTIONS)
 
-    async def send(self, everyone: Sequence[str], recipients: Sequence[str], message_id: str, text: Text) -> Results:
+    async def send(self, everyone: Sequence[str], recipients: Sequence[str], message_id: str, text: NotificationText) -> Results:
         """Send a message that is addressed to ``everyone`` to those ``recipients`` who have not had it yet."""
         content = _compose(self._server.sender, everyone, message_id, text)
         refused: Results = {}
@@ -68,7 +68,7 @@ class Mailer:
         return None
 
 
-def _compose(sender: str, everyone: Sequence[str], message_id: str, text: Text) -> bytes:
+def _compose(sender: str, everyone: Sequence[str], message_id: str, text: NotificationText) -> bytes:
     message = EmailMessage(SMTP.clone(cte_type="7bit"))
     message["Subject"], message["From"] = " ".join(text.title.split()), sender
     # An unusual address still gets the message, but must not make the header invalid for everyone else.

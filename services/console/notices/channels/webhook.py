@@ -11,7 +11,7 @@ import httpx2
 from standardwebhooks.webhooks import Webhook
 
 from services.console.notices.channels.failures import TIMEOUT_SECONDS, DeliveryFailure
-from services.console.notices.words import Text
+from services.console.notices.words import NotificationText
 from shared.errors import ConfigurationError
 from shared.network.http_client import create_external_client
 from shared.saved.secrets import read_secret
@@ -45,7 +45,7 @@ def read_signing_key(secret_file: Path) -> bytes:
     return key
 
 
-async def post_webhook(url: str, secret_file: Path, message_id: str, text: Text) -> DeliveryFailure | None:
+async def post_webhook(url: str, secret_file: Path, message_id: str, text: NotificationText) -> DeliveryFailure | None:
     """Post a message, and return the failure if there is one."""
     body = json.dumps({"id": message_id, "title": text.title, "lines": text.lines}, ensure_ascii=False).encode()
     sent_at = datetime.now(UTC)  # not the business clock: receivers reject a timestamp that is five minutes off

@@ -26,10 +26,10 @@ class DemoAccounts:
     config: BridgeConfig
     password: str = field(default_factory=lambda: secrets.token_urlsafe(9))
 
-    def check(self, account: str, password: str) -> Caller | None:
+    def authenticate(self, account: str, password: str) -> Caller | None:
         """Return the user for these credentials, or None."""
-        right = secrets.compare_digest(password.encode(), self.password.encode())
+        password_matches = secrets.compare_digest(password.encode(), self.password.encode())
         roles = ACCOUNTS.get(account)
-        if roles is None or not right:
+        if roles is None or not password_matches:
             return None
-        return Caller(f"demo:{account}", account, {one.vpd: frozenset(roles) for one in self.config.trusts})
+        return Caller(f"demo:{account}", account, {trust.vpd: frozenset(roles) for trust in self.config.trusts})

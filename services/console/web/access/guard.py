@@ -6,7 +6,7 @@ from typing import Final
 
 from fastapi import HTTPException, Request
 
-from services.console.web.access.rights import API, BRIDGE_TOKEN_ROLES, ROLES, Caller, Right, granted
+from services.console.web.access.rights import API, BRIDGE_TOKEN_ROLES, ROLES, Caller, Right, resolve_grants
 from shared.config.console import ConsoleSettings
 from shared.errors import ConfigurationError
 from shared.saved.secrets import read_secret
@@ -17,62 +17,62 @@ _BRIDGE_RIGHTS: Final = frozenset(right for role in BRIDGE_TOKEN_ROLES for right
 
 
 @dataclass(frozen=True, slots=True)
-class Machine:
+class ApiClient:
     """An API client with its own token."""
 
     token: str
     caller: Caller
 
 
-def machines(settings: ConsoleSettings, served: Sequence[str]) -> list[Machine]:
+def load_api_clients(settings: ConsoleSettings, served: Sequence[str]) -> list[ApiClient]:
     """Return the configured API clients. Raises ConfigurationError if a token is unreadable or too short."""
-    found = []
-    for one in settings.tokens:
+    clients = []
+    for token_settings in settings.tokens:
         try:
-            token = read_secret(one.token_file)
+            token = read_secret(token_settings.token_file)
         except ConfigurationError as error:
             raise ConfigurationError(f"'console.tokens': {error.sentence}") from None
         if len(token) < 20:
-            raise ConfigurationError(f"'console.tokens': {one.token_file} holds fewer than 20 characters")
-        roles = granted([(grant.trust, grant.roles) for grant in one.grants], served)
-        found.append(Machine(token, Caller(one.name, one.name, roles)))
-    return found
+            raise ConfigurationError(f"'console.tokens': {token_settings.token_file} holds fewer than 20 characters")
+        roles = resolve_grants([(grant.trust, grant.roles) for grant in token_settings.grants], served)
+        clients.append(ApiClient(token, Caller(token_settings.name, token_settings.name, roles)))
+    return clients
 
 
-def api_guard(bridge_token: str, known: Sequence[Machine]) -> Guard:
+def api_guard(bridge_token: str, clients: Sequence[ApiClient]) -> Guard:
     """Return the authorisation dependency for every API route.
 
     ``bridge_token`` is shared by the services. Its holder can claim to act for anyone, so it is limited to
     ``BRIDGE_TOKEN_ROLES``. A client with its own token acts under its own name.
     """
 
-    async def check(request: Request, given: Bearer) -> AsyncIterator[None]:
+    async def check(request: Request, bearer: Bearer) -> AsyncIterator[None]:
         """Deny by default: reject a missing token, a missing right or an unlisted route."""
-        token = given.credentials if given is not None else ""
-        caller = next((one.caller for one in known if is_same_token(token, one.token)), None)
+        token = bearer.credentials if bearer is not None else ""
+        caller = next((client.caller for client in clients if is_same_token(token, client.token)), None)
         if caller is None and not is_same_token(token, bridge_token):
             raise create_unauthorized_error()
         right = API.get(get_route(request))
-        if not _entitled(right, caller, str(request.path_params.get("vpd", ""))):
+        if not _is_authorised(right, caller, str(request.path_params.get("vpd", ""))):
             raise HTTPException(403, "this token is not entitled to that")
         if caller is not None and request.method != "GET":
-            await _in_own_name(request, caller)
+            await _require_own_name(request, caller)
         with use_credential(SHARED_TOKEN if caller is None else f"token:{caller.who}"):
             yield
 
     return check
 
 
-def _entitled(right: Right | None, caller: Caller | None, vpd: str) -> bool:
+def _is_authorised(right: Right | None, caller: Caller | None, vpd: str) -> bool:
     if right is None:
         return False
     return right in _BRIDGE_RIGHTS if caller is None else caller.may(vpd, right)
 
 
-async def _in_own_name(request: Request, caller: Caller) -> None:
+async def _require_own_name(request: Request, caller: Caller) -> None:
     try:
-        said = await request.json()
+        body = await request.json()
     except ValueError:
         return  # the route reports the invalid body
-    if isinstance(said, dict) and said.get("who", caller.who) != caller.who:
+    if isinstance(body, dict) and body.get("who", caller.who) != caller.who:
         raise HTTPException(403, f"this token acts as {caller.who} and as nobody else")

@@ -18,16 +18,16 @@ from joserfc import jwt
 from joserfc.errors import JoseError
 from joserfc.jwk import JWKRegistry, KeySet
 
-from services.console.web.access.rights import Caller, granted
-from services.console.web.access.sessions import Begun
+from services.console.web.access.rights import Caller, resolve_grants
+from services.console.web.access.sessions import PendingSignIn
 from shared.config.console import ConsoleSettings, Grant, SignIn
 from shared.errors import BridgeError, ConfigurationError
 from shared.network.http_client import create_external_client
 from shared.network.tls import describe_failure
 
 ALGORITHMS: Final = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA"]
-SECONDS: Final = 10.0
-LONGEST_WHO: Final = 100
+TIMEOUT_SECONDS: Final = 10.0
+MAX_USER_ID_LENGTH: Final = 100
 
 
 class SignInError(BridgeError):
@@ -36,7 +36,7 @@ class SignInError(BridgeError):
     code = "SIGN_IN"
 
 
-class GroupsLeftOutError(SignInError):
+class GroupsOmittedError(SignInError):
     """The provider omitted the user's groups because there are too many for a token.
 
     Microsoft Entra ID does this above 200 groups and gives a directory URL instead, which we cannot access.
@@ -61,13 +61,13 @@ class _Endpoints:
     keys: str
     userinfo: str
     sign_out: str
-    issuer_told: bool
+    sends_issuer: bool
     """Whether authorization responses include the issuer (RFC 9207)."""
-    by_body: bool
+    secret_in_body: bool
     """Whether the client secret must be sent in the request body."""
 
 
-class Provider:
+class IdentityProvider:
     """An HTTP client for an OpenID Connect identity provider."""
 
     def __init__(
@@ -103,46 +103,46 @@ class Provider:
         parts = urlsplit(self._settings.issuer)
         return f"{parts.scheme}://{parts.netloc}"
 
-    async def start(self, begun: Begun) -> str:
+    async def start(self, pending: PendingSignIn) -> str:
         """Return the authorization URL to redirect the user to. Raises ProviderUnavailableError."""
         endpoints = await self._discover()
-        challenge = base64.urlsafe_b64encode(hashlib.sha256(begun.verifier.encode()).digest()).rstrip(b"=").decode()
-        asked = {
+        challenge = base64.urlsafe_b64encode(hashlib.sha256(pending.verifier.encode()).digest()).rstrip(b"=").decode()
+        params = {
             "response_type": "code",
             "client_id": self._settings.client_id,
             "redirect_uri": self.callback,
             "scope": " ".join(self._settings.scopes),
-            "state": begun.state,
-            "nonce": begun.nonce,
+            "state": pending.state,
+            "nonce": pending.nonce,
             "code_challenge": challenge,
             "code_challenge_method": "S256",
         }
-        return f"{endpoints.authorize}{'&' if '?' in endpoints.authorize else '?'}{urlencode(asked)}"
+        return f"{endpoints.authorize}{'&' if '?' in endpoints.authorize else '?'}{urlencode(params)}"
 
-    async def finish(self, begun: Begun, answer: Mapping[str, str]) -> Caller:
+    async def finish(self, pending: PendingSignIn, response: Mapping[str, str]) -> Caller:
         """Complete a sign-in and return the user. Raises SignInError or ProviderUnavailableError.
 
         GroupsOmittedError, a SignInError, should be shown to the user.
         """
         endpoints = await self._discover()
-        if not secrets.compare_digest(answer.get("state", "").encode(), begun.state.encode()):
+        if not secrets.compare_digest(response.get("state", "").encode(), pending.state.encode()):
             raise SignInError("the answer does not belong to this sign-in")
-        issuer = answer.get("iss", self._settings.issuer if not endpoints.issuer_told else "")
+        issuer = response.get("iss", self._settings.issuer if not endpoints.sends_issuer else "")
         if issuer != self._settings.issuer:
             raise SignInError("the answer comes from another identity provider")
-        if "error" in answer or not answer.get("code"):
+        if "error" in response or not response.get("code"):
             raise SignInError("the identity provider refused the sign-in")
-        tokens = await self._redeem(endpoints, answer["code"], begun.verifier)
-        claims = await self._check(endpoints, str(tokens.get("id_token", "")), begun.nonce)
+        tokens = await self._redeem_code(endpoints, response["code"], pending.verifier)
+        claims = await self._validate_id_token(endpoints, str(tokens.get("id_token", "")), pending.nonce)
         if self._settings.groups_claim not in claims and endpoints.userinfo:
-            claims = await self._more(endpoints, str(tokens.get("access_token", "")), claims)
-        if self._left_out(claims):
-            raise GroupsLeftOutError(
+            claims = await self._fetch_userinfo(endpoints, str(tokens.get("access_token", "")), claims)
+        if self._are_groups_omitted(claims):
+            raise GroupsOmittedError(
                 "the identity provider left out the person's groups, as there are too many; give roles by app roles"
             )
-        return self._caller(claims)
+        return self._caller_from_claims(claims)
 
-    def _left_out(self, claims: Mapping[str, Any]) -> bool:
+    def _are_groups_omitted(self, claims: Mapping[str, Any]) -> bool:
         claim, elsewhere = self._settings.groups_claim, claims.get("_claim_names")
         if claim in claims:
             return False
@@ -156,41 +156,41 @@ class Provider:
         endpoints = await self._discover()
         if not endpoints.sign_out:
             return ""
-        said = {
+        params = {
             "client_id": self._settings.client_id,
             "post_logout_redirect_uri": f"{self._address}/signed-out",
         }
-        return f"{endpoints.sign_out}?{urlencode(said)}"
+        return f"{endpoints.sign_out}?{urlencode(params)}"
 
-    def _caller(self, claims: Mapping[str, Any]) -> Caller:
+    def _caller_from_claims(self, claims: Mapping[str, Any]) -> Caller:
         who = claims.get(self._settings.person_claim)
         if not isinstance(who, str) or not who.strip():
             raise SignInError("the identity provider does not say who this is")
         name = claims.get(self._settings.name_claim)
-        said = claims.get(self._settings.groups_claim, [])
-        groups = {said} if isinstance(said, str) else {one for one in said if isinstance(one, str)}
-        roles = granted([(one.trust, one.roles) for one in self._grants if one.group in groups], self._served)
-        return Caller(who[:LONGEST_WHO], name if isinstance(name, str) and name else who, roles)
+        groups_claim = claims.get(self._settings.groups_claim, [])
+        groups = {groups_claim} if isinstance(groups_claim, str) else {group for group in groups_claim if isinstance(group, str)}
+        roles = resolve_grants([(grant.trust, grant.roles) for grant in self._grants if grant.group in groups], self._served)
+        return Caller(who[:MAX_USER_ID_LENGTH], name if isinstance(name, str) and name else who, roles)
 
     async def _discover(self) -> _Endpoints:
         if self._endpoints is None:
-            said = await self._ask("GET", f"{self._settings.issuer.rstrip('/')}/.well-known/openid-configuration")
-            if said.get("issuer") != self._settings.issuer:
+            metadata = await self._request_json("GET", f"{self._settings.issuer.rstrip('/')}/.well-known/openid-configuration")
+            if metadata.get("issuer") != self._settings.issuer:
                 raise ProviderUnavailableError("the identity provider calls itself otherwise than 'issuer' says")
-            methods = said.get("token_endpoint_auth_methods_supported") or ["client_secret_basic"]
+            methods = metadata.get("token_endpoint_auth_methods_supported") or ["client_secret_basic"]
             self._endpoints = _Endpoints(
-                authorize=_same_kind(said, "authorization_endpoint", self._settings.issuer),
-                token=_same_kind(said, "token_endpoint", self._settings.issuer),
-                keys=_same_kind(said, "jwks_uri", self._settings.issuer),
-                userinfo=str(said.get("userinfo_endpoint") or ""),
-                sign_out=str(said.get("end_session_endpoint") or ""),
-                issuer_told=bool(said.get("authorization_response_iss_parameter_supported")),
-                by_body="client_secret_basic" not in methods,
+                authorize=_require_endpoint(metadata, "authorization_endpoint", self._settings.issuer),
+                token=_require_endpoint(metadata, "token_endpoint", self._settings.issuer),
+                keys=_require_endpoint(metadata, "jwks_uri", self._settings.issuer),
+                userinfo=str(metadata.get("userinfo_endpoint") or ""),
+                sign_out=str(metadata.get("end_session_endpoint") or ""),
+                sends_issuer=bool(metadata.get("authorization_response_iss_parameter_supported")),
+                secret_in_body="client_secret_basic" not in methods,
             )
         return self._endpoints
 
-    async def _redeem(self, endpoints: _Endpoints, code: str, verifier: str) -> dict[str, Any]:
-        said = {
+    async def _redeem_code(self, endpoints: _Endpoints, code: str, verifier: str) -> dict[str, Any]:
+        form = {
             "grant_type": "authorization_code",
             "code": code,
             "redirect_uri": self.callback,
@@ -198,14 +198,14 @@ class Provider:
             "client_id": self._settings.client_id,
         }
         secret = self._secret()
-        if secret and endpoints.by_body:
-            said["client_secret"] = secret
-        login = httpx2.BasicAuth(self._settings.client_id, secret) if secret and not endpoints.by_body else None
-        return await self._ask("POST", endpoints.token, data=said, auth=login)
+        if secret and endpoints.secret_in_body:
+            form["client_secret"] = secret
+        login = httpx2.BasicAuth(self._settings.client_id, secret) if secret and not endpoints.secret_in_body else None
+        return await self._request_json("POST", endpoints.token, data=form, auth=login)
 
-    async def _check(self, endpoints: _Endpoints, token: str, nonce: str) -> dict[str, Any]:
+    async def _validate_id_token(self, endpoints: _Endpoints, token: str, nonce: str) -> dict[str, Any]:
         """Validate an ID token's signature, issuer, audience, expiry and nonce, and return its claims."""
-        claims = await self._verified(endpoints, token)
+        claims = await self._verify_signature(endpoints, token)
         rules = jwt.JWTClaimsRegistry(
             leeway=self._settings.clock_skew_seconds,
             iss={"essential": True, "value": self._settings.issuer},
@@ -224,11 +224,11 @@ class Provider:
             raise SignInError("the identity provider's token was made for another application")
         return claims
 
-    async def _verified(self, endpoints: _Endpoints, token: str) -> dict[str, Any]:
+    async def _verify_signature(self, endpoints: _Endpoints, token: str) -> dict[str, Any]:
         """Verify the signature, fetching the keys again on failure in case they were rotated."""
         for fetch in (self._keys is None, True):
             if fetch:
-                self._keys = _understood(await self._ask("GET", endpoints.keys))
+                self._keys = _parse_key_set(await self._request_json("GET", endpoints.keys))
             if self._keys is not None:
                 try:
                     return dict(jwt.decode(token, self._keys, algorithms=ALGORITHMS).claims)
@@ -236,44 +236,44 @@ class Provider:
                     continue
         raise SignInError("the identity provider's token is not signed with a key of its own")
 
-    async def _more(self, endpoints: _Endpoints, token: str, claims: dict[str, Any]) -> dict[str, Any]:
+    async def _fetch_userinfo(self, endpoints: _Endpoints, token: str, claims: dict[str, Any]) -> dict[str, Any]:
         """Fetch additional claims from the userinfo endpoint. The token's claims take precedence."""
-        said = await self._ask("GET", endpoints.userinfo, headers={"Authorization": f"Bearer {token}"})
-        if said.get("sub") != claims["sub"]:
+        userinfo = await self._request_json("GET", endpoints.userinfo, headers={"Authorization": f"Bearer {token}"})
+        if userinfo.get("sub") != claims["sub"]:
             raise SignInError("the identity provider tells of somebody else")
-        return said | claims
+        return userinfo | claims
 
-    async def _ask(self, method: str, url: str, **options: Any) -> dict[str, Any]:  # noqa: ANN401 - httpx2's own
+    async def _request_json(self, method: str, url: str, **options: Any) -> dict[str, Any]:  # noqa: ANN401 - httpx2's own
         try:
-            async with create_external_client(timeout=SECONDS, transport=self._transport) as client:
-                answer = await client.request(method, url, **options)
-                said = answer.json() if answer.is_success else None
+            async with create_external_client(timeout=TIMEOUT_SECONDS, transport=self._transport) as client:
+                response = await client.request(method, url, **options)
+                body = response.json() if response.is_success else None
         except (httpx2.HTTPError, ValueError) as error:
             raise ProviderUnavailableError(
                 f"the identity provider cannot be asked ({describe_failure(error)})"
             ) from None
-        if answer.status_code in (400, 401) and method == "POST":
+        if response.status_code in (400, 401) and method == "POST":
             raise SignInError("the identity provider did not take the sign-in's code")
-        if not isinstance(said, dict):
-            raise ProviderUnavailableError(f"the identity provider answered {answer.status_code}")
-        return said
+        if not isinstance(body, dict):
+            raise ProviderUnavailableError(f"the identity provider answered {response.status_code}")
+        return body
 
 
-def _understood(said: Mapping[str, Any]) -> KeySet:
+def _parse_key_set(document: Mapping[str, Any]) -> KeySet:
     """Parse a JWK set, skipping keys of unknown types as RFC 7517 section 5 recommends."""
     keys = []
-    listed = said.get("keys")
-    for one in listed if isinstance(listed, list) else []:
+    listed = document.get("keys")
+    for key in listed if isinstance(listed, list) else []:
         with suppress(JoseError, LookupError, TypeError, ValueError):
-            keys.append(JWKRegistry.import_key(one))
+            keys.append(JWKRegistry.import_key(key))
     if not keys:
         raise ProviderUnavailableError("the identity provider names no key that can be used")
     return KeySet(keys)
 
 
-def _same_kind(said: Mapping[str, Any], name: str, issuer: str) -> str:
+def _require_endpoint(metadata: Mapping[str, Any], name: str, issuer: str) -> str:
     """Return an endpoint URL, which must use HTTPS if the issuer does."""
-    address = said.get(name)
-    if not isinstance(address, str) or urlsplit(address).scheme not in {"https", urlsplit(issuer).scheme}:
+    url = metadata.get(name)
+    if not isinstance(url, str) or urlsplit(url).scheme not in {"https", urlsplit(issuer).scheme}:
         raise ProviderUnavailableError(f"the identity provider names no usable {name}")
-    return address
+    return url

@@ -47,7 +47,7 @@ class Right(Enum):
     """View the audit log."""
 
 
-class Open(Enum):
+class OpenAccess(Enum):
     """Access levels for routes that need no right at a trust."""
 
     PUBLIC = auto()
@@ -121,18 +121,18 @@ API: Final[Mapping[tuple[str, str], Right]] = MappingProxyType(
 )
 """Routes of the API, by method and path."""
 
-PAGES: Final[Mapping[tuple[str, str], Right | Open]] = MappingProxyType(
+PAGES: Final[Mapping[tuple[str, str], Right | OpenAccess]] = MappingProxyType(
     {
-        ("GET", "/static/{path:path}"): Open.PUBLIC,
-        ("GET", "/sign-in"): Open.PUBLIC,
-        ("POST", "/sign-in"): Open.PUBLIC,
-        ("GET", "/sign-in/start"): Open.PUBLIC,
-        ("GET", "/sign-in/callback"): Open.PUBLIC,
-        ("GET", "/signed-out"): Open.PUBLIC,
-        ("GET", "/accessibility"): Open.PUBLIC,
-        ("POST", "/sign-out"): Open.SIGNED_IN,
-        ("GET", "/"): Open.SIGNED_IN,
-        ("GET", "/switch"): Open.SIGNED_IN,
+        ("GET", "/static/{path:path}"): OpenAccess.PUBLIC,
+        ("GET", "/sign-in"): OpenAccess.PUBLIC,
+        ("POST", "/sign-in"): OpenAccess.PUBLIC,
+        ("GET", "/sign-in/start"): OpenAccess.PUBLIC,
+        ("GET", "/sign-in/callback"): OpenAccess.PUBLIC,
+        ("GET", "/signed-out"): OpenAccess.PUBLIC,
+        ("GET", "/accessibility"): OpenAccess.PUBLIC,
+        ("POST", "/sign-out"): OpenAccess.SIGNED_IN,
+        ("GET", "/"): OpenAccess.SIGNED_IN,
+        ("GET", "/switch"): OpenAccess.SIGNED_IN,
         ("GET", "/trusts/{vpd}/tonight"): Right.SEE,
         ("GET", "/trusts/{vpd}/acknowledge/{what}"): Right.MEND,
         ("POST", "/trusts/{vpd}/acknowledge/{what}"): Right.MEND,
@@ -253,14 +253,14 @@ class Caller:
         return sorted(vpd for vpd, roles in self.roles.items() if roles)
 
 
-def granted(
+def resolve_grants(
     grants: Iterable[tuple[str, Iterable[RoleName]]], every_trust: Iterable[str]
 ) -> dict[str, frozenset[RoleName]]:
     """Return roles by trust. ``*`` means every trust served; grants for other trusts are ignored."""
     served = list(every_trust)
-    found: dict[str, set[RoleName]] = {}
+    roles_by_trust: dict[str, set[RoleName]] = {}
     for trust, roles in grants:
         for vpd in served if trust == "*" else [trust]:
             if vpd in served:
-                found.setdefault(vpd, set()).update(roles)
-    return {vpd: frozenset(roles) for vpd, roles in found.items()}
+                roles_by_trust.setdefault(vpd, set()).update(roles)
+    return {vpd: frozenset(roles) for vpd, roles in roles_by_trust.items()}

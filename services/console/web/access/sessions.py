@@ -14,17 +14,17 @@ from sqlalchemy import delete, insert, select, update
 from sqlalchemy.dialects.postgresql import insert as upsert
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from services.console.schema import ATTEMPTS, DEEDS, SESSIONS, SIGN_INS
+from services.console.schema import ATTEMPTS, AUDIT_EVENTS, SESSIONS, SIGN_INS
 from services.console.web.access.rights import Caller
 from shared.config.console import SessionLimits
 from shared.service.request_context import use_request
 
 NO_TRUST: Final = ""
-SIGN_IN_TIME: Final = timedelta(minutes=10)
+SIGN_IN_TIMEOUT: Final = timedelta(minutes=10)
 """How long a user may take at the identity provider."""
-WINDOW: Final = timedelta(minutes=15)
+ATTEMPT_WINDOW: Final = timedelta(minutes=15)
 """The window in which sign-in attempts are counted."""
-SEEN_EVERY: Final = timedelta(minutes=1)
+ACTIVITY_UPDATE_INTERVAL: Final = timedelta(minutes=1)
 """How often a session's last activity is written, to avoid a write per request."""
 
 Now = Callable[[], datetime]
@@ -45,7 +45,7 @@ class Session:
 
 
 @dataclass(frozen=True, slots=True)
-class Begun:
+class PendingSignIn:
     """A sign-in that has not yet returned from the identity provider."""
 
     state: str
@@ -54,7 +54,7 @@ class Begun:
     next: str
 
 
-class Sessions:
+class SessionStore:
     """Stores sessions, pending sign-ins, attempt counts and audit entries."""
 
     def __init__(self, engine: AsyncEngine, limits: SessionLimits, now: Now = real_now) -> None:
@@ -74,7 +74,7 @@ class Sessions:
             await connection.execute(
                 insert(SESSIONS).values(
                     vpd=NO_TRUST,
-                    id=hashed(cookie),
+                    id=hash_secret(cookie),
                     who=caller.who,
                     name=caller.name,
                     roles={vpd: sorted(roles) for vpd, roles in caller.roles.items()},
@@ -84,7 +84,7 @@ class Sessions:
                 )
             )
         with use_request(caller.who, caller.name):
-            await self.write_down(NO_TRUST, caller.who, "signed in")
+            await self.record_audit(NO_TRUST, caller.who, "signed in")
         return cookie
 
     async def find(self, cookie: str, *, by_hand: bool) -> Session | None:
@@ -92,16 +92,16 @@ class Sessions:
         if not cookie:
             return None
         now = self._now()
-        mine = (SESSIONS.c.vpd == NO_TRUST) & (SESSIONS.c.id == hashed(cookie))
+        condition = (SESSIONS.c.vpd == NO_TRUST) & (SESSIONS.c.id == hash_secret(cookie))
         async with self._engine.begin() as connection:
-            row = (await connection.execute(select(SESSIONS).where(mine))).first()
+            row = (await connection.execute(select(SESSIONS).where(condition))).first()
             if row is None:
                 return None
             if row.seen_at < now - self._idle or row.started_at < now - self._absolute:
-                await connection.execute(delete(SESSIONS).where(mine))
+                await connection.execute(delete(SESSIONS).where(condition))
                 return None
-            if by_hand and row.seen_at < now - SEEN_EVERY:
-                await connection.execute(update(SESSIONS).where(mine).values(seen_at=now))
+            if by_hand and row.seen_at < now - ACTIVITY_UPDATE_INTERVAL:
+                await connection.execute(update(SESSIONS).where(condition).values(seen_at=now))
         roles = {vpd: frozenset(names) for vpd, names in row.roles.items()}
         return Session(row.id, Caller(row.who, row.name, roles), row.csrf)
 
@@ -109,72 +109,72 @@ class Sessions:
         """End a session."""
         async with self._engine.begin() as connection:
             await connection.execute(delete(SESSIONS).where(SESSIONS.c.vpd == NO_TRUST, SESSIONS.c.id == session.id))
-        await self.write_down(NO_TRUST, session.caller.who, "signed out")
+        await self.record_audit(NO_TRUST, session.caller.who, "signed out")
 
-    async def begin(self, path: str) -> tuple[str, Begun]:
+    async def begin_sign_in(self, path: str) -> tuple[str, PendingSignIn]:
         """Start a sign-in. Return the cookie value and the parameters for the identity provider."""
         cookie = secrets.token_urlsafe(32)
-        begun = Begun(secrets.token_urlsafe(24), secrets.token_urlsafe(24), secrets.token_urlsafe(48), path)
+        pending = PendingSignIn(secrets.token_urlsafe(24), secrets.token_urlsafe(24), secrets.token_urlsafe(48), path)
         now = self._now()
         async with self._engine.begin() as connection:
             await connection.execute(
-                delete(SIGN_INS).where(SIGN_INS.c.vpd == NO_TRUST, SIGN_INS.c.started_at < now - SIGN_IN_TIME)
+                delete(SIGN_INS).where(SIGN_INS.c.vpd == NO_TRUST, SIGN_INS.c.started_at < now - SIGN_IN_TIMEOUT)
             )
             await connection.execute(
                 insert(SIGN_INS).values(
                     vpd=NO_TRUST,
-                    id=hashed(cookie),
-                    state=begun.state,
-                    nonce=begun.nonce,
-                    verifier=begun.verifier,
-                    next=begun.next,
+                    id=hash_secret(cookie),
+                    state=pending.state,
+                    nonce=pending.nonce,
+                    verifier=pending.verifier,
+                    next=pending.next,
                     started_at=now,
                 )
             )
-        return cookie, begun
+        return cookie, pending
 
-    async def come_back(self, cookie: str) -> Begun | None:
+    async def consume_sign_in(self, cookie: str) -> PendingSignIn | None:
         """Consume a pending sign-in when the user returns from the provider. Each can be used once."""
-        mine = (SIGN_INS.c.vpd == NO_TRUST) & (SIGN_INS.c.id == hashed(cookie))
+        condition = (SIGN_INS.c.vpd == NO_TRUST) & (SIGN_INS.c.id == hash_secret(cookie))
         async with self._engine.begin() as connection:
-            row = (await connection.execute(delete(SIGN_INS).where(mine).returning(*SIGN_INS.c))).first()
-        if row is None or row.started_at < self._now() - SIGN_IN_TIME:
+            row = (await connection.execute(delete(SIGN_INS).where(condition).returning(*SIGN_INS.c))).first()
+        if row is None or row.started_at < self._now() - SIGN_IN_TIMEOUT:
             return None
-        return Begun(row.state, row.nonce, row.verifier, row.next)
+        return PendingSignIn(row.state, row.nonce, row.verifier, row.next)
 
-    async def attempt(self, subject: str, most: int) -> bool:
+    async def count_attempt(self, subject: str, max_attempts: int) -> bool:
         """Count a sign-in attempt and return whether it is within the limit, across all replicas."""
         now = self._now()
-        query = upsert(ATTEMPTS).values(vpd=NO_TRUST, id=hashed(subject), number=1, since=now)
+        query = upsert(ATTEMPTS).values(vpd=NO_TRUST, id=hash_secret(subject), number=1, since=now)
         counted = query.on_conflict_do_update(
             index_elements=["vpd", "id"], set_={"number": ATTEMPTS.c.number + 1}
         ).returning(ATTEMPTS.c.number)
         async with self._engine.begin() as connection:
             await connection.execute(
-                delete(ATTEMPTS).where(ATTEMPTS.c.vpd == NO_TRUST, ATTEMPTS.c.since <= now - WINDOW)
+                delete(ATTEMPTS).where(ATTEMPTS.c.vpd == NO_TRUST, ATTEMPTS.c.since <= now - ATTEMPT_WINDOW)
             )
             number: int | None = await connection.scalar(counted)
-        return (number or 0) <= most
+        return (number or 0) <= max_attempts
 
-    async def forgive(self, subject: str) -> None:
+    async def reset_attempts(self, subject: str) -> None:
         """Reset the attempt count after a successful sign-in."""
         async with self._engine.begin() as connection:
             await connection.execute(
-                delete(ATTEMPTS).where(ATTEMPTS.c.vpd == NO_TRUST, ATTEMPTS.c.id == hashed(subject))
+                delete(ATTEMPTS).where(ATTEMPTS.c.vpd == NO_TRUST, ATTEMPTS.c.id == hash_secret(subject))
             )
 
-    async def write_down(
+    async def record_audit(
         self, vpd: str, who: str, deed: str, *, subject: str = "", column: str = "", why: str = ""
     ) -> None:
         """Add an entry to the audit log."""
         async with self._engine.begin() as connection:
             await connection.execute(
-                insert(DEEDS).values(
+                insert(AUDIT_EVENTS).values(
                     vpd=vpd, at=self._now(), who=who, deed=deed, subject=subject, column=column, why=why
                 )
             )
 
 
-def hashed(secret: str) -> str:
+def hash_secret(secret: str) -> str:
     """Return the SHA-256 digest that is stored instead of a secret."""
     return hashlib.sha256(secret.encode()).hexdigest()

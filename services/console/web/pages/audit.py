@@ -8,15 +8,15 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response, StreamingResponse
 
 from services.console import trail
-from services.console.trail import Asked, Place
-from services.console.web.days import SAY_DAY, typed_day
-from services.console.web.doing import handles
-from services.console.web.sheets import attached
-from services.console.web.site import Visit
+from services.console.trail import AuditFilter, AuditCursor
+from services.console.web.days import DATE_FORMAT_MESSAGE, parse_form_date
+from services.console.web.doing import load_person_hasher
+from services.console.web.sheets import attachment_headers
+from services.console.web.site import PageRequest
 from shared.clock import LONDON
 from shared.spreadsheets import write_csv
 
-PAGE: Final = 50
+PAGE_SIZE: Final = 50
 COLUMNS: Final = (
     "at",
     "who",
@@ -34,94 +34,94 @@ COLUMNS: Final = (
 )
 
 
-async def listing(visit: Visit, wrong: tuple[str, str] | None = None) -> Response:
+async def list_entries(context: PageRequest, field_error: tuple[str, str] | None = None) -> Response:
     """List matching audit entries, newest first, paginated. ``field_error`` is a validation error to show."""
-    asked, problem = _asked(visit)
-    problem = wrong or problem
-    place = Place.of(visit.asked("before"))
-    async with visit.site.reader.trust(visit.vpd) as connection:
-        rows = await trail.read(connection, visit.vpd, asked, before=place, limit=PAGE + 1)
-    said = {name: visit.asked(name) for name in ("who", "deed", "about", "source", "since", "until")}
-    return visit.page(
+    query, problem = _parse_filter(context)
+    problem = field_error or problem
+    cursor = AuditCursor.parse(context.asked("before"))
+    async with context.site.reader.trust(context.vpd) as connection:
+        rows = await trail.list_entries(connection, context.vpd, query, before=cursor, limit=PAGE_SIZE + 1)
+    filters = {name: context.asked(name) for name in ("who", "deed", "about", "source", "since", "until")}
+    return context.page(
         "audit.html",
         422 if problem else 200,
-        trust=visit.trust,
-        rows=[_told(row) for row in rows[:PAGE]],
-        said=said,
-        filtered=any(said.values()),
-        before=str(trail.place_of(rows[PAGE - 1])) if len(rows) > PAGE else "",
-        paged=place is not None,
+        trust=context.trust,
+        rows=[_display_row(row) for row in rows[:PAGE_SIZE]],
+        said=filters,
+        filtered=any(filters.values()),
+        before=str(trail.make_cursor(rows[PAGE_SIZE - 1])) if len(rows) > PAGE_SIZE else "",
+        paged=cursor is not None,
         problem=problem,
     )
 
 
-async def find_person(visit: Visit) -> Response:
+async def find_person(context: PageRequest) -> Response:
     """Redirect to a person's audit entries. The ID is posted, and only its keyed hash appears in the URL."""
-    number = visit.form.get("person", "").strip()[:60]
+    number = context.form.get("person", "").strip()[:60]
     if not number:
-        return await listing(visit, ("person", "Enter a person ID"))
-    return RedirectResponse(visit.path("audit", about=(await handles(visit))(number)), 303)
+        return await list_entries(context, ("person", "Enter a person ID"))
+    return RedirectResponse(context.path("audit", about=(await load_person_hasher(context))(number)), 303)
 
 
-async def download(visit: Visit) -> Response:
+async def download(context: PageRequest) -> Response:
     """Stream all matching entries as CSV. The download is itself audited."""
-    asked, problem = _asked(visit)
+    query, problem = _parse_filter(context)
     if problem:
-        return await listing(visit)
-    await visit.site.sessions.write_down(visit.vpd, visit.caller.who, "downloaded", subject="audit")
+        return await list_entries(context)
+    await context.site.sessions.record_audit(context.vpd, context.caller.who, "downloaded", subject="audit")
 
-    async def written() -> AsyncIterator[str]:
+    async def stream_csv() -> AsyncIterator[str]:
         yield write_csv([COLUMNS])
-        async for rows in trail.everything(visit.site.reader, visit.vpd, asked):
-            yield write_csv([_row(row) for row in rows])
+        async for rows in trail.iter_pages(context.site.reader, context.vpd, query):
+            yield write_csv([_csv_row(row) for row in rows])
 
-    name = f"audit-{visit.vpd}-{visit.site.clock.today()}.csv"
-    return StreamingResponse(written(), media_type="text/csv", headers=attached(name))
+    name = f"audit-{context.vpd}-{context.site.clock.today()}.csv"
+    return StreamingResponse(stream_csv(), media_type="text/csv", headers=attachment_headers(name))
 
 
-def _asked(visit: Visit) -> tuple[Asked, tuple[str, str] | None]:
+def _parse_filter(context: PageRequest) -> tuple[AuditFilter, tuple[str, str] | None]:
     """Parse the filter from the query string; return it with the first validation error."""
     problem: tuple[str, str] | None = None
     days: dict[str, datetime | None] = {"since": None, "until": None}
     for name in days:
-        if said := visit.asked(name):
-            day = typed_day(said)
+        if text := context.asked(name):
+            day = parse_form_date(text)
             if day:
                 days[name] = datetime.combine(day, time(), LONDON)
             else:
-                problem = problem or (name, SAY_DAY)
+                problem = problem or (name, DATE_FORMAT_MESSAGE)
     until = days["until"]
-    source = visit.asked("source")
-    asked = Asked(
-        who=visit.asked("who"),
-        deed=visit.asked("deed"),
-        about=visit.asked("about"),
+    source = context.asked("source")
+    query = AuditFilter(
+        who=context.asked("who"),
+        deed=context.asked("deed"),
+        about=context.asked("about"),
         source="letters" if source == "letters" else "pages" if source == "pages" else None,
         since=days["since"],
         until=until + timedelta(days=1) if until and until.year < 9999 else None,
     )
-    return asked, problem
+    return query, problem
 
 
-def _told(row: dict[str, Any]) -> dict[str, Any]:
+def _display_row(row: dict[str, Any]) -> dict[str, Any]:
     """Prepare a row for display: list the changed values and drop empty column names."""
     changed = [
         {"name": name, "before": row["before"].get(name), "after": row["after"].get(name)}
         for name in sorted(row["before"].keys() | row["after"].keys())
         if row["before"].get(name) != row["after"].get(name)
     ]
-    return row | {"changed": changed, "columns": [one for one in row["columns"] if one]}
+    return row | {"changed": changed, "columns": [column for column in row["columns"] if column]}
 
 
-def _row(row: dict[str, Any]) -> list[Any]:
-    told = _told(row)
+def _csv_row(row: dict[str, Any]) -> list[Any]:
+    display = _display_row(row)
     return [
         row["at"].astimezone(LONDON).isoformat(timespec="seconds"),
         row["who"],
         row["deed"],
         row["about"],
         row["plan"] or "",
-        " ".join(told["columns"]),
+        " ".join(display["columns"]),
         row["why"],
         json.dumps(row["before"]) if row["before"] else "",
         json.dumps(row["after"]) if row["after"] else "",

@@ -9,19 +9,19 @@ from starlette.responses import RedirectResponse, Response
 
 from services.console.web.access.rights import Right
 from services.console.web.doing import (
-    SAY_WHY,
-    act,
+    REASON_REQUIRED_MESSAGE,
+    call_action,
     fetch_json,
-    handles,
-    told,
-    why_of,
+    load_person_hasher,
+    form_field,
+    form_reason,
 )
-from services.console.web.site import Page, PageError, Visit
+from services.console.web.site import Page, PageError, PageRequest
 from shared.contracts import people
 from shared.json_types import Json
 from shared.network.service_client import RefusedError
 
-PAGE: Final = 50
+PAGE_SIZE: Final = 50
 STATES: Final = {
     "open": "Nobody has decided",
     "same": "The same human",
@@ -34,112 +34,112 @@ CHOICES: Final = {
     "different": "They are different humans: it is not asked again",
     "undo": "Take back what was decided",
 }
-DONE: Final = {
+SUCCESS_MESSAGES: Final = {
     "same": "One record stands for both now. Have it put right in ESR too.",
     "different": "They stay apart, and it is not asked again.",
     "undo": "What was decided is taken back.",
 }
 
 
-async def listing(visit: Visit) -> Response:
+async def list_pairs(context: PageRequest) -> Response:
     """List the pairs of a state."""
-    return await _list(visit, visit.asked("state") or "open")
+    return await _render_list(context, context.asked("state") or "open")
 
 
-async def more(visit: Visit) -> Response:
+async def next_page(context: PageRequest) -> Response:
     """Show the next page. The cursor contains two person IDs, so it is posted."""
-    return await _list(visit, told(visit, "state", 20), told(visit, "after", 200))
+    return await _render_list(context, form_field(context, "state", 20), form_field(context, "after", 200))
 
 
-async def _list(visit: Visit, state: str, after: str = "") -> Response:
+async def _render_list(context: PageRequest, state: str, after: str = "") -> Response:
     if state not in STATES:
         raise PageError(404, "There is no such state.")
     filters: dict[str, Any] = {"state": state, "after": after}
-    found = await fetch_json(visit, people.LIST_DUPLICATES.at(visit.vpd), limit=PAGE + 1, **filters)
-    last = found[PAGE - 1] if len(found) > PAGE else None
-    return visit.page(
+    pairs = await fetch_json(context, people.LIST_DUPLICATES.at(context.vpd), limit=PAGE_SIZE + 1, **filters)
+    last = pairs[PAGE_SIZE - 1] if len(pairs) > PAGE_SIZE else None
+    return context.page(
         "people/duplicates.html",
-        trust=visit.trust,
-        pairs=found[:PAGE],
+        trust=context.trust,
+        pairs=pairs[:PAGE_SIZE],
         state=state,
         states=STATES,
         paged=bool(after),
         after=f"{last['person_id']}~{last['other_person_id']}" if last else "",
-        done=DONE.get(visit.asked("done"), ""),
+        done=SUCCESS_MESSAGES.get(context.asked("done"), ""),
     )
 
 
-async def show(visit: Visit) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show two records side by side, values hidden."""
-    return _pair(visit, await _one(visit))
+    return _render_pair(context, await _fetch_pair(context))
 
 
-async def reveal(visit: Visit) -> Response:
+async def reveal(context: PageRequest) -> Response:
     """Reveal one field of both records, after auditing the access for each person."""
-    if not visit.may(Right.REVEAL):
+    if not context.may(Right.REVEAL):
         raise PageError(403, "Your roles at this trust do not include this.")
-    one, field, why = await _one(visit), told(visit, "field", 100), why_of(visit)
+    pair, field, why = await _fetch_pair(context), form_field(context, "field", 100), form_reason(context)
     if field not in FIELDS:
-        return _pair(visit, one, 422, problem=("reveal-field", "Choose the field you need to see"))
+        return _render_pair(context, pair, 422, problem=("reveal-field", "Choose the field you need to see"))
     if not why:
         problem = ("reveal-why", "Say why you need to see the values")
-        return _pair(visit, one, 422, problem=problem, field=field)
-    handle = await handles(visit)
-    for person_id in (one["person_id"], one["other_person_id"]):
-        subject, who = handle(person_id), visit.caller.who
-        await visit.site.sessions.write_down(visit.vpd, who, "revealed", subject=subject, column=field, why=why)
-    plain = await _one(visit, reveal=True)
-    return _pair(visit, one, field=field, shown=[each[field] for each in plain["people"]])
+        return _render_pair(context, pair, 422, problem=problem, field=field)
+    hash_person = await load_person_hasher(context)
+    for person_id in (pair["person_id"], pair["other_person_id"]):
+        subject, who = hash_person(person_id), context.caller.who
+        await context.site.sessions.record_audit(context.vpd, who, "revealed", subject=subject, column=field, why=why)
+    revealed = await _fetch_pair(context, reveal=True)
+    return _render_pair(context, pair, field=field, shown=[person[field] for person in revealed["people"]])
 
 
-async def decide(visit: Visit) -> Response:
+async def decide(context: PageRequest) -> Response:
     """Record that the two records are or are not the same person, or undo that decision."""
-    one, decision, why = await _one(visit), told(visit, "decision"), why_of(visit)
-    if decision not in _offered(one):
-        return _pair(visit, one, 422, problem=("decision", "Choose what they are"))
+    pair, decision, why = await _fetch_pair(context), form_field(context, "decision"), form_reason(context)
+    if decision not in _available_decisions(pair):
+        return _render_pair(context, pair, 422, problem=("decision", "Choose what they are"))
     if not why:
-        return _pair(visit, one, 422, problem=("decide-why", SAY_WHY))
-    operation = people.DECIDE_DUPLICATE.at(visit.vpd, one["person_id"], one["other_person_id"])
+        return _render_pair(context, pair, 422, problem=("decide-why", REASON_REQUIRED_MESSAGE))
+    operation = people.DECIDE_DUPLICATE.at(context.vpd, pair["person_id"], pair["other_person_id"])
     fields: dict[str, Any] = {"decision": decision}
     try:
-        await act(visit, operation, who=visit.caller.who, why=why, **fields)
+        await call_action(context, operation, who=context.caller.who, why=why, **fields)
     except RefusedError as error:
-        return _pair(visit, one, 409, problem=("decide-why", error.sentence))
-    return RedirectResponse(visit.path("duplicates", done=decision), 303)
+        return _render_pair(context, pair, 409, problem=("decide-why", error.sentence))
+    return RedirectResponse(context.path("duplicates", done=decision), 303)
 
 
-async def _one(visit: Visit, *, reveal: bool = False) -> Json:
-    ids = told(visit, "one", 60), told(visit, "other", 60)
+async def _fetch_pair(context: PageRequest, *, reveal: bool = False) -> Json:
+    ids = form_field(context, "one", 60), form_field(context, "other", 60)
     if not all(ids):
         raise PageError(422, "The form does not say whom it is about.")
-    return dict(await fetch_json(visit, people.GET_DUPLICATE.at(visit.vpd, *ids), reveal=reveal))
+    return dict(await fetch_json(context, people.GET_DUPLICATE.at(context.vpd, *ids), reveal=reveal))
 
 
-def _offered(one: Json) -> list[str]:
+def _available_decisions(pair: Json) -> list[str]:
     """Return the decisions available in the pair's current state."""
-    decided = one["state"] in ("same", "different")
-    return [name for name in CHOICES if name != one["state"] and (decided or name != "undo")]
+    decided = pair["state"] in ("same", "different")
+    return [name for name in CHOICES if name != pair["state"] and (decided or name != "undo")]
 
 
-def _pair(visit: Visit, one: Json, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for the template
-    about = {"problem": None, "field": "", "shown": None} | said
-    return visit.page(
+def _render_pair(context: PageRequest, pair: Json, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+    variables = {"problem": None, "field": "", "shown": None} | extra
+    return context.page(
         "people/duplicate.html",
         status,
-        trust=visit.trust,
-        one=one,
+        trust=context.trust,
+        one=pair,
         states=STATES,
         fields=FIELDS,
-        choices=[(name, CHOICES[name]) for name in _offered(one)],
-        **about,
+        choices=[(name, CHOICES[name]) for name in _available_decisions(pair)],
+        **variables,
     )
 
 
-_HERE: Final = "/trusts/{vpd}/duplicates"
+_BASE_PATH: Final = "/trusts/{vpd}/duplicates"
 PAGES: Final[dict[tuple[str, str], Page]] = {
-    ("GET", _HERE): listing,
-    ("POST", _HERE): more,
-    ("POST", f"{_HERE}/pair"): show,
-    ("POST", f"{_HERE}/reveal"): reveal,
-    ("POST", f"{_HERE}/decide"): decide,
+    ("GET", _BASE_PATH): list_pairs,
+    ("POST", _BASE_PATH): next_page,
+    ("POST", f"{_BASE_PATH}/pair"): show,
+    ("POST", f"{_BASE_PATH}/reveal"): reveal,
+    ("POST", f"{_BASE_PATH}/decide"): decide,
 }

@@ -4,22 +4,22 @@ from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.deciding import CHOICES, DONE, choices_of
+from services.console.web.deciding import DECISION_LABELS, SUCCESS_MESSAGES, available_decisions
 from services.console.web.doing import (
-    SAY_WHY,
-    act,
-    told,
-    why_of,
+    REASON_REQUIRED_MESSAGE,
+    call_action,
+    form_field,
+    form_reason,
 )
-from services.console.web.night import RUNNING, day_of, place_of
-from services.console.web.site import PageError, Visit
+from services.console.web.night import RUNNING_STATUSES, date_in_file_name, file_cursor
+from services.console.web.site import PageError, PageRequest
 from shared.contracts import ingest
 from shared.contracts.operation import AnyOperation
 from shared.network.service_client import NotFoundError, RefusedError, ServiceError
 
-PAGE: Final = 50
-MOST_LINE: Final = 2_000_000_000
-STATES: Final = {
+PAGE_SIZE: Final = 50
+MAX_LINE_NUMBER: Final = 2_000_000_000
+STATUS_STYLES: Final = {
     "complete": ("green", "Complete"),
     "held": ("orange", "Held"),
     "quarantined": ("red", "Refused as a whole"),
@@ -34,115 +34,115 @@ STATUSES: Final = (
 """The file statuses that ``ingest`` reports."""
 
 
-async def listing(visit: Visit) -> Response:
+async def list_files(context: PageRequest) -> Response:
     """List files, newest first, with cursors for the older and newer pages."""
-    status, after, before = visit.asked("status"), visit.asked("after"), visit.asked("before")
+    status, after, before = context.asked("status"), context.asked("after"), context.asked("before")
     if status not in ("", *STATUSES):
         raise PageError(404, "There is no such status.")
-    said = {"status": status, "after": after, "before": "" if after else before}
-    found = await _page(visit, {name: value for name, value in said.items() if value})
-    if said["before"] and len(found) <= PAGE:  # back at the first page, which should be full
-        said["before"] = ""
-        found = await _page(visit, {"status": status} if status else {})
-    more = len(found) > PAGE
-    shown = found[-PAGE:] if said["before"] else found[:PAGE]
-    newer = more if said["before"] else bool(after)
-    older = True if said["before"] else more
-    return visit.page(
+    filters = {"status": status, "after": after, "before": "" if after else before}
+    files = await _fetch_page(context, {name: value for name, value in filters.items() if value})
+    if filters["before"] and len(files) <= PAGE_SIZE:  # back at the first page, which should be full
+        filters["before"] = ""
+        files = await _fetch_page(context, {"status": status} if status else {})
+    more = len(files) > PAGE_SIZE
+    shown = files[-PAGE_SIZE:] if filters["before"] else files[:PAGE_SIZE]
+    newer = more if filters["before"] else bool(after)
+    older = True if filters["before"] else more
+    return context.page(
         "files.html",
-        trust=visit.trust,
-        files=[_told(one) for one in shown],
+        trust=context.trust,
+        files=[_display_file(file) for file in shown],
         chosen=status,
         statuses=STATUSES,
-        newer=place_of(shown[0]) if newer and shown else "",
-        older=place_of(shown[-1]) if older and shown else "",
+        newer=file_cursor(shown[0]) if newer and shown else "",
+        older=file_cursor(shown[-1]) if older and shown else "",
         paged=bool(after),
     )
 
 
-async def _page(visit: Visit, said: dict[str, Any]) -> list[dict[str, Any]]:
+async def _fetch_page(context: PageRequest, filters: dict[str, Any]) -> list[dict[str, Any]]:
     try:
         return [
             file.to_json()
-            for file in await visit.site.client.call(ingest.LIST_FILES.at(visit.vpd), limit=PAGE + 1, **said)
+            for file in await context.site.client.call(ingest.LIST_FILES.at(context.vpd), limit=PAGE_SIZE + 1, **filters)
         ]
     except RefusedError:
         raise PageError(404, "There is no such page of the list.") from None
     except ServiceError:
-        raise _away() from None
+        raise _unavailable_error() from None
 
 
-async def decide(visit: Visit) -> Response:
+async def decide(context: PageRequest) -> Response:
     """Release, discard or recheck a received file."""
-    name, decision, why = str(visit.request.path_params["name"]), told(visit, "decision"), why_of(visit)
-    place = told(visit, "place", 20) or "file-1"
-    if decision not in CHOICES:
-        return await show(visit, 422, (f"{place}-decision", "Choose what to do"))
+    name, decision, why = str(context.request.path_params["name"]), form_field(context, "decision"), form_reason(context)
+    form_id = form_field(context, "place", 20) or "file-1"
+    if decision not in DECISION_LABELS:
+        return await show(context, 422, (f"{form_id}-decision", "Choose what to do"))
     if not why:
-        return await show(visit, 422, (f"{place}-why", SAY_WHY))
-    operation = ingest.FILE_ACTIONS[decision].at(visit.vpd, name)
+        return await show(context, 422, (f"{form_id}-why", REASON_REQUIRED_MESSAGE))
+    operation = ingest.FILE_ACTIONS[decision].at(context.vpd, name)
     try:
-        await act(visit, operation, who=visit.caller.who, why=why, sha256=told(visit, "sha256", 64))
+        await call_action(context, operation, who=context.caller.who, why=why, sha256=form_field(context, "sha256", 64))
     except RefusedError as error:
-        return await show(visit, 409, (f"{place}-why", error.sentence))
-    return RedirectResponse(visit.path("files", name, done=decision), 303)
+        return await show(context, 409, (f"{form_id}-why", error.sentence))
+    return RedirectResponse(context.path("files", name, done=decision), 303)
 
 
-async def show(visit: Visit, status: int = 200, trouble: tuple[str, str] | None = None) -> Response:
+async def show(context: PageRequest, status: int = 200, trouble: tuple[str, str] | None = None) -> Response:
     """Show each file received under a name, its line counts, available actions and optionally one line."""
-    name = str(visit.request.path_params["name"])
-    arrivals = await _read(visit, ingest.GET_FILE.at(visit.vpd, name))
-    line, fate, problem = visit.asked("line"), None, ""
+    name = str(context.request.path_params["name"])
+    arrivals = await _fetch(context, ingest.GET_FILE.at(context.vpd, name))
+    line, outcome, problem = context.asked("line"), None, ""
     if line:
-        if not (line.isascii() and line.isdecimal() and 0 < int(line[:12]) <= MOST_LINE and len(line) < 12):
+        if not (line.isascii() and line.isdecimal() and 0 < int(line[:12]) <= MAX_LINE_NUMBER and len(line) < 12):
             problem = "Enter the number of a line, for example 17"
         else:
-            fate = await _read(visit, ingest.GET_LINE.at(visit.vpd, name, int(line)), must=False)
-            problem = "" if fate else f"Line {int(line)} has no result: there is no such line, or it is still at work"
-    shown = [_told(one) | {"choices": choices_of(one)} for one in arrivals]
-    at_work = any(one["at_work"] for one in shown)
-    asks = any(one["choices"] for one in shown)
-    return visit.page(
+            outcome = await _fetch(context, ingest.GET_LINE.at(context.vpd, name, int(line)), required=False)
+            problem = "" if outcome else f"Line {int(line)} has no result: there is no such line, or it is still at work"
+    shown = [_display_file(file) | {"choices": available_decisions(file)} for file in arrivals]
+    in_progress = any(file["at_work"] for file in shown)
+    needs_decision = any(file["choices"] for file in shown)
+    return context.page(
         "file.html",
         status,
-        trust=visit.trust,
+        trust=context.trust,
         name=name,
         arrivals=shown,
-        at_work=at_work and not asks,  # do not refresh while the user may be filling in a form
-        live=at_work and not asks and visit.asked("updates") != "off",
+        at_work=in_progress and not needs_decision,  # do not refresh while the user may be filling in a form
+        live=in_progress and not needs_decision and context.asked("updates") != "off",
         line=line,
-        fate=fate,
+        fate=outcome,
         problem=problem,
         trouble=trouble or (("line", problem) if problem else None),
-        done=DONE.get(visit.asked("done"), ""),
+        done=SUCCESS_MESSAGES.get(context.asked("done"), ""),
     )
 
 
-def _told(one: dict[str, Any]) -> dict[str, Any]:
-    colour, word = STATES.get(one["status"], ("blue", one["status"].capitalize()))
-    settled = sum(number for group, number in one["accounted"].items() if group != "pending")
-    share = 100 * settled // one["records"] if one["records"] else 100
-    at_work = one["status"] in RUNNING
-    return one | {
+def _display_file(file: dict[str, Any]) -> dict[str, Any]:
+    colour, word = STATUS_STYLES.get(file["status"], ("blue", file["status"].capitalize()))
+    settled = sum(number for group, number in file["accounted"].items() if group != "pending")
+    share = 100 * settled // file["records"] if file["records"] else 100
+    at_work = file["status"] in RUNNING_STATUSES
+    return file | {
         "colour": colour,
         "word": word,
         "settled": settled,
         "share": share,
         "at_work": at_work,
-        "day": day_of(one["name"]),
+        "day": date_in_file_name(file["name"]),
     }
 
 
-async def _read(visit: Visit, operation: AnyOperation, *, must: bool = True) -> Any:  # noqa: ANN401 - JSON
+async def _fetch(context: PageRequest, operation: AnyOperation, *, required: bool = True) -> Any:  # noqa: ANN401 - JSON
     try:
-        return operation.to_json(await visit.site.client.call(operation))
+        return operation.to_json(await context.site.client.call(operation))
     except NotFoundError:
-        if must:
+        if required:
             raise PageError(404, "No file of this name has come for this trust.") from None
         return None
     except ServiceError:
-        raise _away() from None
+        raise _unavailable_error() from None
 
 
-def _away() -> PageError:
+def _unavailable_error() -> PageError:
     return PageError(503, "The service that keeps files does not answer. Try again in a moment.")

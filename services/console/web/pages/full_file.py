@@ -5,40 +5,40 @@ from typing import Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.doing import (
-    SAY_WHY,
-    act,
+    REASON_REQUIRED_MESSAGE,
+    call_action,
     fetch_optional_json,
-    why_of,
+    form_reason,
 )
-from services.console.web.site import Page, Visit
+from services.console.web.site import Page, PageRequest
 from shared.contracts import ingest
 from shared.network.service_client import RefusedError
 
-DONE: Final = "ESR is asked. The request leaves with the next delivery, and the full file comes with a later one."
+SUCCESS_MESSAGE: Final = "ESR is asked. The request leaves with the next delivery, and the full file comes with a later one."
 
 
-async def show(visit: Visit) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show earlier requests."""
-    return await _page(visit, done=DONE if visit.asked("done") else "")
+    return await _render(context, done=SUCCESS_MESSAGE if context.asked("done") else "")
 
 
-async def ask(visit: Visit) -> Response:
+async def request_full_file(context: PageRequest) -> Response:
     """Request a full file."""
-    why = why_of(visit)
+    why = form_reason(context)
     if not why:
-        return await _page(visit, 422, problem=("why", SAY_WHY))
+        return await _render(context, 422, problem=("why", REASON_REQUIRED_MESSAGE))
     try:
-        await act(visit, ingest.REQUEST_FULL_FILE.at(visit.vpd), who=visit.caller.who, why=why)
+        await call_action(context, ingest.REQUEST_FULL_FILE.at(context.vpd), who=context.caller.who, why=why)
     except RefusedError as error:
-        return await _page(visit, 409, problem=("why", error.sentence))
-    return RedirectResponse(visit.path("full-file", done="yes"), 303)
+        return await _render(context, 409, problem=("why", error.sentence))
+    return RedirectResponse(context.path("full-file", done="yes"), 303)
 
 
-async def _page(visit: Visit, status: int = 200, **said: object) -> Response:
-    asked = await fetch_optional_json(visit, ingest.LIST_FULL_FILE_REQUESTS.at(visit.vpd))
-    about = {"problem": None, "done": ""} | said
-    return visit.page("full_file.html", status, trust=visit.trust, asked=asked, **about)
+async def _render(context: PageRequest, status: int = 200, **extra: object) -> Response:
+    requests = await fetch_optional_json(context, ingest.LIST_FULL_FILE_REQUESTS.at(context.vpd))
+    variables = {"problem": None, "done": ""} | extra
+    return context.page("full_file.html", status, trust=context.trust, asked=requests, **variables)
 
 
-_HERE: Final = "/trusts/{vpd}/full-file"
-PAGES: Final[dict[tuple[str, str], Page]] = {("GET", _HERE): show, ("POST", _HERE): ask}
+_BASE_PATH: Final = "/trusts/{vpd}/full-file"
+PAGES: Final[dict[tuple[str, str], Page]] = {("GET", _BASE_PATH): show, ("POST", _BASE_PATH): request_full_file}

@@ -6,31 +6,31 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web import deciding
-from services.console.web.deciding import choices_of
+from services.console.web.deciding import available_decisions
 from services.console.web.doing import (
-    SAY_WHY,
-    act,
+    REASON_REQUIRED_MESSAGE,
+    call_action,
     audit_as,
     fetch_optional,
     fetch_optional_json,
-    number_of,
-    told,
-    why_of,
+    parse_number,
+    form_field,
+    form_reason,
 )
-from services.console.web.site import Page, Visit
+from services.console.web.site import Page, PageRequest
 from shared.contracts import accounts, ingest
 from shared.contracts.operation import AnyOperation
 from shared.json_types import Json
 from shared.network.service_client import RefusedError
 
-PEOPLE: Final = 20
-DAYS: Final = 10
-HELD: Final = 1000
+MAX_PEOPLE_SHOWN: Final = 20
+MAX_HISTORY_ROWS: Final = 10
+MAX_HELD_FILES: Final = 1000
 """The limit on held files fetched; a trust normally has only a few."""
-DONE: Final = {
+SUCCESS_MESSAGES: Final = {
     "release": "They are released: the accounts are closed within minutes. What comes later is not released.",
     "refuse": "It is written down. They stay held until what brought them is put right.",
-    **{f"file-{name}": words for name, words in deciding.DONE.items()},
+    **{f"file-{name}": words for name, words in deciding.SUCCESS_MESSAGES.items()},
 }
 DECIDED: Final = {"release": "released", "refuse": "refused"}
 CHOICES: Final = (
@@ -39,92 +39,92 @@ CHOICES: Final = (
 )
 
 
-async def listing(visit: Visit) -> Response:
+async def show_approvals(context: PageRequest) -> Response:
     """Show pending approvals and earlier decisions."""
-    return await _page(visit, done=DONE.get(visit.asked("done"), ""))
+    return await _render(context, done=SUCCESS_MESSAGES.get(context.asked("done"), ""))
 
 
-async def _page(visit: Visit, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for the template
+async def _render(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     waiting, days, decisions, files = await asyncio.gather(
-        fetch_optional_json(visit, accounts.GET_SUSPENSIONS.at(visit.vpd), limit=PEOPLE),
-        fetch_optional_json(visit, accounts.LIST_GUARD_DAYS.at(visit.vpd)),
-        fetch_optional_json(visit, accounts.LIST_DECISIONS.at(visit.vpd), subject="suspensions"),
-        _held(visit),
+        fetch_optional_json(context, accounts.GET_SUSPENSIONS.at(context.vpd), limit=MAX_PEOPLE_SHOWN),
+        fetch_optional_json(context, accounts.LIST_GUARD_DAYS.at(context.vpd)),
+        fetch_optional_json(context, accounts.LIST_DECISIONS.at(context.vpd), subject="suspensions"),
+        _fetch_held_files(context),
     )
-    about = {"problem": None, "done": "", "place": ""} | said
-    return visit.page(
+    variables = {"problem": None, "done": "", "place": ""} | extra
+    return context.page(
         "guards.html",
         status,
-        trust=visit.trust,
+        trust=context.trust,
         waiting=waiting,
-        share=_share(waiting),
-        days=(days or [])[:DAYS],
-        decisions=(decisions or [])[:DAYS],
+        share=_suspension_share(waiting),
+        days=(days or [])[:MAX_HISTORY_ROWS],
+        decisions=(decisions or [])[:MAX_HISTORY_ROWS],
         files=files,
         choices=CHOICES,
         decided=DECIDED,
-        **about,
+        **variables,
     )
 
 
-def _share(waiting: Json | None) -> str:
+def _suspension_share(waiting: Json | None) -> str:
     """Return the share of active accounts that would be suspended, to one decimal place."""
     if not waiting or not waiting["accounts"]:
         return "0%"
     return f"{100 * waiting['suspensions'] / waiting['accounts']:.1f}%"
 
 
-async def _held(visit: Visit) -> list[Json] | None:
+async def _fetch_held_files(context: PageRequest) -> list[Json] | None:
     """Return the held files that can be released, with their actions. None if ``ingest`` is unavailable."""
-    found = await fetch_optional(visit, ingest.LIST_FILES.at(visit.vpd), status="held", limit=HELD)
-    if found is None:
+    files = await fetch_optional(context, ingest.LIST_FILES.at(context.vpd), status="held", limit=MAX_HELD_FILES)
+    if files is None:
         return None
-    names = list(dict.fromkeys(file.name for file in found if file.status == "held"))
+    names = list(dict.fromkeys(file.name for file in files if file.status == "held"))
     arrivals = await asyncio.gather(
-        *(fetch_optional_json(visit, ingest.GET_FILE.at(visit.vpd, name)) for name in names)
+        *(fetch_optional_json(context, ingest.GET_FILE.at(context.vpd, name)) for name in names)
     )
     return [
-        one | {"choices": choices_of(one)}
+        held_file | {"choices": available_decisions(held_file)}
         for arrival in arrivals
-        for one in arrival or ()
-        if "release" in one["offers"]
+        for held_file in arrival or ()
+        if "release" in held_file["offers"]
     ]
 
 
-async def suspensions(visit: Visit) -> Response:
+async def decide_suspensions(context: PageRequest) -> Response:
     """Release or refuse the pending suspensions that the user was shown."""
-    decision, why, expected = told(visit, "decision"), why_of(visit), number_of(told(visit, "expected"))
+    decision, why, expected = form_field(context, "decision"), form_reason(context), parse_number(form_field(context, "expected"))
     if decision not in ("release", "refuse"):
-        return await _page(visit, 422, problem=("suspensions-decision", "Choose what to do"))
+        return await _render(context, 422, problem=("suspensions-decision", "Choose what to do"))
     if not why:
-        return await _page(visit, 422, problem=("suspensions-why", SAY_WHY))
+        return await _render(context, 422, problem=("suspensions-why", REASON_REQUIRED_MESSAGE))
     operation: AnyOperation = accounts.RELEASE_SUSPENSIONS if decision == "release" else accounts.REFUSE_SUSPENSIONS
     try:
-        await act(visit, operation.at(visit.vpd), who=visit.caller.who, why=why, expected=expected)
+        await call_action(context, operation.at(context.vpd), who=context.caller.who, why=why, expected=expected)
     except RefusedError as error:
-        return await _page(visit, 409, problem=("suspensions-why", error.sentence))
-    return RedirectResponse(visit.path("guards", done=decision), 303)
+        return await _render(context, 409, problem=("suspensions-why", error.sentence))
+    return RedirectResponse(context.path("guards", done=decision), 303)
 
 
-async def file(visit: Visit) -> Response:
+async def decide_file(context: PageRequest) -> Response:
     """Release or discard a held file."""
-    name, decision, why = str(visit.request.path_params["name"]), told(visit, "decision"), why_of(visit)
-    place = told(visit, "place", 20) or "file-1"
-    if decision not in deciding.CHOICES:
-        return await _page(visit, 422, problem=(f"{place}-decision", "Choose what to do"))
+    name, decision, why = str(context.request.path_params["name"]), form_field(context, "decision"), form_reason(context)
+    form_id = form_field(context, "place", 20) or "file-1"
+    if decision not in deciding.DECISION_LABELS:
+        return await _render(context, 422, problem=(f"{form_id}-decision", "Choose what to do"))
     if not why:
-        return await _page(visit, 422, problem=(f"{place}-why", SAY_WHY))
-    operation = audit_as(ingest.FILE_ACTIONS[decision].at(visit.vpd, name), f"guards: {decision} file", "{name}")
+        return await _render(context, 422, problem=(f"{form_id}-why", REASON_REQUIRED_MESSAGE))
+    operation = audit_as(ingest.FILE_ACTIONS[decision].at(context.vpd, name), f"guards: {decision} file", "{name}")
     try:
-        await act(visit, operation, who=visit.caller.who, why=why, sha256=told(visit, "sha256", 64))
+        await call_action(context, operation, who=context.caller.who, why=why, sha256=form_field(context, "sha256", 64))
     except RefusedError as error:
-        return await _page(visit, 409, problem=(f"{place}-why", error.sentence))
-    return RedirectResponse(visit.path("guards", done=f"file-{decision}"), 303)
+        return await _render(context, 409, problem=(f"{form_id}-why", error.sentence))
+    return RedirectResponse(context.path("guards", done=f"file-{decision}"), 303)
 
 
-_HERE: Final = "/trusts/{vpd}/guards"
+_BASE_PATH: Final = "/trusts/{vpd}/guards"
 PAGES: Final[dict[tuple[str, str], Page]] = {
-    ("GET", _HERE): listing,
-    ("POST", f"{_HERE}/suspensions"): suspensions,
-    ("POST", f"{_HERE}/files/{{name}}"): file,
+    ("GET", _BASE_PATH): show_approvals,
+    ("POST", f"{_BASE_PATH}/suspensions"): decide_suspensions,
+    ("POST", f"{_BASE_PATH}/files/{{name}}"): decide_file,
 }

@@ -6,12 +6,12 @@ from starlette.responses import RedirectResponse, Response
 
 from services.console.web import uploads
 from services.console.web.doing import (
-    SAY_WHY,
+    REASON_REQUIRED_MESSAGE,
     record_action,
-    told,
-    why_of,
+    form_field,
+    form_reason,
 )
-from services.console.web.site import Page, PageError, Visit
+from services.console.web.site import Page, PageError, PageRequest
 from shared.contracts import ingest
 from shared.network.service_client import RefusedError, ServiceError
 
@@ -23,40 +23,40 @@ ORIGINS: Final = (
 FORM: Final = "multipart/form-data"
 
 
-async def show(visit: Visit) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show the form."""
-    return _page(visit)
+    return _render(context)
 
 
-async def take(visit: Visit) -> Response:
+async def upload_file(context: PageRequest) -> Response:
     """Pass the uploaded file to ``ingest`` unchanged."""
-    upload = visit.files.get("file", uploads.Upload())
+    upload = context.files.get("file", uploads.Upload())
     name, content = upload.name, upload.content
-    origin, why = told(visit, "origin"), why_of(visit)
+    origin, why = form_field(context, "origin"), form_reason(context)
     if not content:
-        return _page(visit, 422, ("file", "Choose a file that is not empty"))
+        return _render(context, 422, ("file", "Choose a file that is not empty"))
     if origin not in dict(ORIGINS):
-        return _page(visit, 422, ("origin", "Choose where the file comes from"))
+        return _render(context, 422, ("origin", "Choose where the file comes from"))
     if not why:
-        return _page(visit, 422, ("why", SAY_WHY))
-    operation = ingest.UPLOAD_FILE.at(visit.vpd)
+        return _render(context, 422, ("why", REASON_REQUIRED_MESSAGE))
+    operation = ingest.UPLOAD_FILE.at(context.vpd)
     query: dict[str, Any] = {"name": name, "origin": origin}
     entry = {"name": name, "why": why}
     try:
-        await visit.site.client.upload(operation, content, **query)
+        await context.site.client.upload(operation, content, **query)
     except RefusedError as error:
-        await record_action(visit, operation, entry, "refused")
-        return _page(visit, 409, ("file", error.sentence))
+        await record_action(context, operation, entry, "refused")
+        return _render(context, 409, ("file", error.sentence))
     except ServiceError:
-        await record_action(visit, operation, entry, "no answer")
+        await record_action(context, operation, entry, "no answer")
         raise PageError(503, "The service that keeps files does not answer. Try again in a moment.") from None
-    await record_action(visit, operation, entry, "done")
-    return RedirectResponse(visit.path("files", name, done="hand-in"), 303)
+    await record_action(context, operation, entry, "done")
+    return RedirectResponse(context.path("files", name, done="hand-in"), 303)
 
 
-def _page(visit: Visit, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
-    return visit.page("hand_in.html", status, trust=visit.trust, origins=ORIGINS, problem=problem)
+def _render(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+    return context.page("hand_in.html", status, trust=context.trust, origins=ORIGINS, problem=problem)
 
 
-_HERE: Final = "/trusts/{vpd}/hand-in"
-PAGES: Final[dict[tuple[str, str], Page]] = {("GET", _HERE): show, ("POST", _HERE): take}
+_BASE_PATH: Final = "/trusts/{vpd}/hand-in"
+PAGES: Final[dict[tuple[str, str], Page]] = {("GET", _BASE_PATH): show, ("POST", _BASE_PATH): upload_file}

@@ -7,57 +7,57 @@ from starlette.responses import RedirectResponse, Response
 
 from services.console.web.access.rights import Right
 from services.console.web.doing import (
-    SAY_WHY,
-    act,
+    REASON_REQUIRED_MESSAGE,
+    call_action,
     fetch_optional,
     fetch_optional_json,
-    why_of,
+    form_reason,
 )
-from services.console.web.site import Page, Visit
-from shared.attention.matters import What
+from services.console.web.site import Page, PageRequest
+from shared.attention.matters import IssueKind
 from shared.config import TrustConfig
 from shared.contracts import accounts, common, outbound
 from shared.network.service_client import RefusedError
 
-DONE: Final = "The LMS is tried again now. Load this page again in a minute to see what came of it."
+SUCCESS_MESSAGE: Final = "The LMS is tried again now. Load this page again in a minute to see what came of it."
 
 
-async def show(visit: Visit) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show the LMS connection status."""
-    return await _page(visit, done=DONE if visit.asked("done") else "")
+    return await _render(context, done=SUCCESS_MESSAGE if context.asked("done") else "")
 
 
-async def try_again(visit: Visit) -> Response:
+async def retry(context: PageRequest) -> Response:
     """Retry the LMS now, for example after its administrators have fixed a problem."""
-    why = why_of(visit)
+    why = form_reason(context)
     if not why:
-        return await _page(visit, 422, problem=("why", SAY_WHY))
+        return await _render(context, 422, problem=("why", REASON_REQUIRED_MESSAGE))
     try:
-        await act(visit, accounts.RETRY_LMS.at(visit.vpd), who=visit.caller.who, why=why)
+        await call_action(context, accounts.RETRY_LMS.at(context.vpd), who=context.caller.who, why=why)
     except RefusedError as error:
-        return await _page(visit, 409, problem=("why", error.sentence))
-    return RedirectResponse(visit.path("lms", done="yes"), 303)
+        return await _render(context, 409, problem=("why", error.sentence))
+    return RedirectResponse(context.path("lms", done="yes"), 303)
 
 
-async def _page(visit: Visit, status: int = 200, **said: object) -> Response:
-    site, counts = await asyncio.gather(
-        fetch_optional_json(visit, accounts.GET_LMS_STATUS.at(visit.vpd)),
-        fetch_optional_json(visit, outbound.GET_SUMMARY.at(visit.vpd)),
+async def _render(context: PageRequest, status: int = 200, **extra: object) -> Response:
+    lms_status, counts = await asyncio.gather(
+        fetch_optional_json(context, accounts.GET_LMS_STATUS.at(context.vpd)),
+        fetch_optional_json(context, outbound.GET_SUMMARY.at(context.vpd)),
     )
-    about: dict[str, object] = {"problem": None, "done": ""} | said
-    about["secrets"] = secrets_of(visit.trust) if visit.may(Right.SETTINGS) else []
-    refused = sum(one.get("refused", 0) for name, one in (counts or {}).items() if name != "completions")
-    issues = await fetch_optional(visit, common.LIST_ISSUES.on("outbound").at(visit.vpd)) or ()
-    about["refused"] = refused + sum(issue.number for issue in issues if issue.what == What.JOBS_REFUSED)
-    return visit.page("lms.html", status, trust=visit.trust, site=site, counts=counts, **about)
+    variables: dict[str, object] = {"problem": None, "done": ""} | extra
+    variables["secrets"] = secret_file_paths(context.trust) if context.may(Right.SETTINGS) else []
+    refused = sum(totals.get("refused", 0) for name, totals in (counts or {}).items() if name != "completions")
+    issues = await fetch_optional(context, common.LIST_ISSUES.on("outbound").at(context.vpd)) or ()
+    variables["refused"] = refused + sum(issue.number for issue in issues if issue.what == IssueKind.JOBS_REFUSED)
+    return context.page("lms.html", status, trust=context.trust, site=lms_status, counts=counts, **variables)
 
 
-def secrets_of(trust: TrustConfig) -> list[str]:
+def secret_file_paths(trust: TrustConfig) -> list[str]:
     """Return the paths of the credential files for the trust's LMS and directory."""
     directory = trust.accounts.directory
     files = (*trust.lms.named_secret_files, directory.password_file)
-    return [str(one) for one in files if one]
+    return [str(path) for path in files if path]
 
 
-_HERE: Final = "/trusts/{vpd}/lms"
-PAGES: Final[dict[tuple[str, str], Page]] = {("GET", _HERE): show, ("POST", _HERE): try_again}
+_BASE_PATH: Final = "/trusts/{vpd}/lms"
+PAGES: Final[dict[tuple[str, str], Page]] = {("GET", _BASE_PATH): show, ("POST", _BASE_PATH): retry}

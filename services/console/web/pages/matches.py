@@ -5,17 +5,17 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.doing import (
-    SAY_WHY,
-    act,
+    REASON_REQUIRED_MESSAGE,
+    call_action,
     fetch_json,
     fetch_optional,
     fetch_optional_json,
-    handles,
-    number_of,
-    told,
-    why_of,
+    load_person_hasher,
+    parse_number,
+    form_field,
+    form_reason,
 )
-from services.console.web.site import Page, PageError, Visit
+from services.console.web.site import Page, PageError, PageRequest
 from shared.contracts import accounts
 from shared.contracts.people import SEARCH_PEOPLE
 from shared.json_types import Json
@@ -34,211 +34,211 @@ REASONS: Final = {
     "undone": "A link was taken back.",
 }
 MASK: Final = "***"
-DONE: Final = {
+SUCCESS_MESSAGES: Final = {
     "link": "The account is theirs. It keeps its learning and gets their key.",
     "new": "None of the accounts is theirs. They get one of their own.",
     "undo": "The link is taken back: the account gets its former key, and the question is asked again.",
 }
-PAGE: Final = 50
-MOST_PEOPLE: Final = 5
+PAGE_SIZE: Final = 50
+MAX_PEOPLE: Final = 5
 """The limit on people per staff number; more than one is rare."""
-LARGEST: Final = 2**63 - 2
+MAX_DECISION_NUMBER: Final = 2**63 - 2
 
 
-async def listing(visit: Visit) -> Response:
+async def list_matches(context: PageRequest) -> Response:
     """List the open matches and one page of past decisions."""
-    after = visit.asked("after")
-    place = number_of(after, LARGEST)
-    if after and not place:
+    after = context.asked("after")
+    cursor = parse_number(after, MAX_DECISION_NUMBER)
+    if after and not cursor:
         raise PageError(404, "There is no such page of the list.")
-    decided = await _decided(visit, after=place, limit=PAGE + 1)
-    older = str(decided[PAGE - 1]["number"]) if decided and len(decided) > PAGE else ""
-    return await _list(visit, decided=decided and decided[:PAGE], older=older, paged=bool(after))
+    decided = await _fetch_decisions(context, after=cursor, limit=PAGE_SIZE + 1)
+    older = str(decided[PAGE_SIZE - 1]["number"]) if decided and len(decided) > PAGE_SIZE else ""
+    return await _render_list(context, decided=decided and decided[:PAGE_SIZE], older=older, paged=bool(after))
 
 
-async def find(visit: Visit) -> Response:
+async def find(context: PageRequest) -> Response:
     """Show the decisions about one person. The staff number is posted, so that it appears in no URL."""
-    number = told(visit, "staff", 60)
+    number = form_field(context, "staff", 60)
     if not number:
-        decided = await _decided(visit, limit=PAGE)
-        return await _list(visit, 422, decided=decided, problem=("staff", "Enter a staff number"))
-    people = await fetch_optional(visit, SEARCH_PEOPLE.at(visit.vpd), q=number)
-    ids = sorted({number, *(person.person_id for person in people or ())})[:MOST_PEOPLE]
-    found = [await _decided(visit, subject=person_id, limit=PAGE) for person_id in ids]
-    handle = await handles(visit)
+        decided = await _fetch_decisions(context, limit=PAGE_SIZE)
+        return await _render_list(context, 422, decided=decided, problem=("staff", "Enter a staff number"))
+    people = await fetch_optional(context, SEARCH_PEOPLE.at(context.vpd), q=number)
+    ids = sorted({number, *(person.person_id for person in people or ())})[:MAX_PEOPLE]
+    results = [await _fetch_decisions(context, subject=person_id, limit=PAGE_SIZE) for person_id in ids]
+    hash_person = await load_person_hasher(context)
     for person_id in ids:
-        await visit.site.sessions.write_down(
-            visit.vpd, visit.caller.who, "looked up matches", subject=handle(person_id)
+        await context.site.sessions.record_audit(
+            context.vpd, context.caller.who, "looked up matches", subject=hash_person(person_id)
         )
-    decided = None if None in found else [one for each in found for one in each or ()]
-    return await _list(visit, decided=decided, staff=number, away=people is None)
+    decided = None if None in results else [decision for decisions in results for decision in decisions or ()]
+    return await _render_list(context, decided=decided, staff=number, away=people is None)
 
 
-async def _list(visit: Visit, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for the template
-    about = {"older": "", "paged": False, "staff": "", "problem": None, "away": False} | said
-    asked, handle = await fetch_json(visit, accounts.LIST_MATCHES.at(visit.vpd)), await handles(visit)
+async def _render_list(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+    variables = {"older": "", "paged": False, "staff": "", "problem": None, "away": False} | extra
+    open_matches, hash_person = await fetch_json(context, accounts.LIST_MATCHES.at(context.vpd)), await load_person_hasher(context)
     people = [
-        {"handle": handle(one["person_id"]), "person_id": one["person_id"], "why": _reason(one)}
-        | {"accounts": len(one["candidates"])}
-        for one in asked
+        {"handle": hash_person(match["person_id"]), "person_id": match["person_id"], "why": _reason_text(match)}
+        | {"accounts": len(match["candidates"])}
+        for match in open_matches
     ]
-    return visit.page(
+    return context.page(
         "people/matches.html",
         status,
-        trust=visit.trust,
+        trust=context.trust,
         people=people,
-        done=DONE.get(visit.asked("done"), ""),
-        **about,
+        done=SUCCESS_MESSAGES.get(context.asked("done"), ""),
+        **variables,
     )
 
 
-async def show(visit: Visit) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show a person and the candidate accounts side by side, with values masked."""
-    return await _page(visit, await _open(visit))
+    return await _render_match(context, await _fetch_open_match(context))
 
 
-async def reveal(visit: Visit) -> Response:
+async def reveal(context: PageRequest) -> Response:
     """Reveal one field of the person and each account, after auditing who viewed it and why."""
-    one, field, why = await _open(visit), told(visit, "field", 100), why_of(visit)
-    if field not in _fields(one):
-        return await _page(visit, one, 422, problem=("reveal-field", "Choose the field you need to see"))
+    match, field, why = await _fetch_open_match(context), form_field(context, "field", 100), form_reason(context)
+    if field not in _field_names(match):
+        return await _render_match(context, match, 422, problem=("reveal-field", "Choose the field you need to see"))
     if not why:
         problem = ("reveal-why", "Say why you need to see the values")
-        return await _page(visit, one, 422, problem=problem, field=field)
-    sessions, subject = visit.site.sessions, _handle(visit)
-    await sessions.write_down(visit.vpd, visit.caller.who, "revealed", subject=subject, column=field, why=why)
-    plain = await fetch_json(visit, accounts.LIST_MATCHES.at(visit.vpd), reveal=True)
-    shown = next((each for each in plain if each["person_id"] == one["person_id"]), None)
+        return await _render_match(context, match, 422, problem=problem, field=field)
+    sessions, subject = context.site.sessions, _person_hash(context)
+    await sessions.record_audit(context.vpd, context.caller.who, "revealed", subject=subject, column=field, why=why)
+    revealed = await fetch_json(context, accounts.LIST_MATCHES.at(context.vpd), reveal=True)
+    shown = next((item for item in revealed if item["person_id"] == match["person_id"]), None)
     if shown is None:
         raise PageError(404, "This has just been decided.")
-    return await _page(visit, _with(one, shown, field), field=field)
+    return await _render_match(context, _with_field_revealed(match, shown, field), field=field)
 
 
-async def decide(visit: Visit) -> Response:
+async def decide(context: PageRequest) -> Response:
     """Link the person to an account, or decide that they need a new one."""
-    one, why = await _open(visit), why_of(visit)
-    verdict, _, lms_id = told(visit, "decision").partition(":")
+    match, why = await _fetch_open_match(context), form_reason(context)
+    verdict, _, lms_id = form_field(context, "decision").partition(":")
     if verdict not in ("link", "new"):
-        return await _page(visit, one, 422, problem=("decision", "Choose whose account it is"))
+        return await _render_match(context, match, 422, problem=("decision", "Choose whose account it is"))
     if not why:
-        return await _page(visit, one, 422, problem=("decide-why", SAY_WHY))
-    return await _act(visit, one["person_id"], verdict, why, lms_id, one)
+        return await _render_match(context, match, 422, problem=("decide-why", REASON_REQUIRED_MESSAGE))
+    return await _submit_decision(context, match["person_id"], verdict, why, lms_id, match)
 
 
-async def undo(visit: Visit) -> Response:
+async def undo(context: PageRequest) -> Response:
     """Undo a link."""
-    one, why = await _linked(visit), why_of(visit)
+    link, why = await _fetch_link(context), form_reason(context)
     if not why:
-        return visit.page("people/match_undo.html", 422, trust=visit.trust, one=one, problem=("undo-why", SAY_WHY))
-    return await _act(visit, one["person_id"], "undo", why, "", None)
+        return context.page("people/match_undo.html", 422, trust=context.trust, one=link, problem=("undo-why", REASON_REQUIRED_MESSAGE))
+    return await _submit_decision(context, link["person_id"], "undo", why, "", None)
 
 
-async def ask_undo(visit: Visit) -> Response:
+async def confirm_undo(context: PageRequest) -> Response:
     """Show the confirmation page for undoing a link."""
-    return visit.page("people/match_undo.html", trust=visit.trust, one=await _linked(visit), problem=None)
+    return context.page("people/match_undo.html", trust=context.trust, one=await _fetch_link(context), problem=None)
 
 
-async def _act(visit: Visit, person_id: str, verdict: str, why: str, lms_id: str, one: Json | None) -> Response:
+async def _submit_decision(context: PageRequest, person_id: str, verdict: str, why: str, lms_id: str, match: Json | None) -> Response:
     fields: dict[str, Any] = {"decision": verdict, "lms_id": lms_id}
     try:
-        await act(visit, accounts.DECIDE_MATCH.at(visit.vpd, person_id), who=visit.caller.who, why=why, **fields)
+        await call_action(context, accounts.DECIDE_MATCH.at(context.vpd, person_id), who=context.caller.who, why=why, **fields)
     except RefusedError as error:
-        if one is None:
-            linked = {"person_id": person_id, "handle": _handle(visit), "number": number_of(told(visit, "n"), LARGEST)}
+        if match is None:
+            linked = {"person_id": person_id, "handle": _person_hash(context), "number": parse_number(form_field(context, "n"), MAX_DECISION_NUMBER)}
             problem = ("undo-why", error.sentence)
-            return visit.page("people/match_undo.html", 409, trust=visit.trust, one=linked, problem=problem)
-        return await _page(visit, one, 409, problem=("decide-why", error.sentence))
-    return RedirectResponse(visit.path("matches", done=verdict), 303)
+            return context.page("people/match_undo.html", 409, trust=context.trust, one=linked, problem=problem)
+        return await _render_match(context, match, 409, problem=("decide-why", error.sentence))
+    return RedirectResponse(context.path("matches", done=verdict), 303)
 
 
-async def _open(visit: Visit) -> Json:
+async def _fetch_open_match(context: PageRequest) -> Json:
     """Return the open match identified by the URL."""
-    wanted, handle = _handle(visit), await handles(visit)
-    for one in await fetch_json(visit, accounts.LIST_MATCHES.at(visit.vpd)):
-        if handle(one["person_id"]) == wanted:
-            return dict(one)
+    person_hash, hash_person = _person_hash(context), await load_person_hasher(context)
+    for match in await fetch_json(context, accounts.LIST_MATCHES.at(context.vpd)):
+        if hash_person(match["person_id"]) == person_hash:
+            return dict(match)
     raise PageError(404, "There is no such question. It may have been decided.")
 
 
-async def _linked(visit: Visit) -> Json:
+async def _fetch_link(context: PageRequest) -> Json:
     """Return the link identified by the URL. It is fetched by number, so its age does not matter."""
-    number = number_of(told(visit, "n") or visit.asked("n"), LARGEST)
-    for one in (await _decided(visit, after=number + 1, limit=1) or ()) if number else ():
-        if (one["number"], one["handle"]) == (number, _handle(visit)) and one["undo"]:
-            return one
+    number = parse_number(form_field(context, "n") or context.asked("n"), MAX_DECISION_NUMBER)
+    for decision in (await _fetch_decisions(context, after=number + 1, limit=1) or ()) if number else ():
+        if (decision["number"], decision["handle"]) == (number, _person_hash(context)) and decision["undo"]:
+            return decision
     raise PageError(404, "There is no link of this person that can be taken back.")
 
 
-async def _decided(
-    visit: Visit, subject: str | None = None, after: int | None = None, *, limit: int
+async def _fetch_decisions(
+    context: PageRequest, subject: str | None = None, after: int | None = None, *, limit: int
 ) -> list[Json] | None:
     """Return account decisions, newest first, or None if unavailable. ``undo`` marks a link that is active."""
     filters: dict[str, Any] = {"subject": subject, "after": after}
-    made = await fetch_optional_json(
-        visit, accounts.LIST_DECISIONS.at(visit.vpd), accounts=True, limit=limit, **filters
+    decisions = await fetch_optional_json(
+        context, accounts.LIST_DECISIONS.at(context.vpd), accounts=True, limit=limit, **filters
     )
-    if made is None:
+    if decisions is None:
         return None
-    handle = await handles(visit)
+    hash_person = await load_person_hasher(context)
     return [
-        one
-        | {"person_id": one["subject"], "handle": handle(one["subject"])}
-        | {"undo": one["stands"] and one["decision"] == "link"}
-        for one in made
+        decision
+        | {"person_id": decision["subject"], "handle": hash_person(decision["subject"])}
+        | {"undo": decision["stands"] and decision["decision"] == "link"}
+        for decision in decisions
     ]
 
 
-async def _page(visit: Visit, one: Json, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for the template
-    about = {"problem": None, "field": ""} | said
-    choices = [(f"link:{each['lms_id']}", f"Account {each['lms_id']} is theirs") for each in one["candidates"]]
-    return visit.page(
+async def _render_match(context: PageRequest, match: Json, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+    variables = {"problem": None, "field": ""} | extra
+    choices = [(f"link:{candidate['lms_id']}", f"Account {candidate['lms_id']} is theirs") for candidate in match["candidates"]]
+    return context.page(
         "people/match.html",
         status,
-        trust=visit.trust,
-        one=one,
-        handle=_handle(visit),
-        why_asked=_reason(one),
-        fields=_fields(one),
+        trust=context.trust,
+        one=match,
+        handle=_person_hash(context),
+        why_asked=_reason_text(match),
+        fields=_field_names(match),
         mask=MASK,
         choices=[*choices, ("new", "None of them: they get an account of their own")],
-        **about,
+        **variables,
     )
 
 
-def _handle(visit: Visit) -> str:
-    return str(visit.request.path_params["person"])
+def _person_hash(context: PageRequest) -> str:
+    return str(context.request.path_params["person"])
 
 
-def _reason(one: Json) -> str:
-    return REASONS.get(one["reason"], str(one["reason"]))
+def _reason_text(match: Json) -> str:
+    return REASONS.get(match["reason"], str(match["reason"]))
 
 
-def _fields(one: Json) -> list[str]:
+def _field_names(match: Json) -> list[str]:
     """Return the names of all fields of the person and of the accounts, the person's first."""
-    names = [*one["person"], *(name for each in one["candidates"] for name in each["account"])]
+    names = [*match["person"], *(name for candidate in match["candidates"] for name in candidate["account"])]
     return list(dict.fromkeys(names))
 
 
-def _with(one: Json, shown: Json, field: str) -> Json:
+def _with_field_revealed(match: Json, shown: Json, field: str) -> Json:
     """Return the match with one field revealed and the others masked."""
-    plain = {each["lms_id"]: each["account"].get(field, "") for each in shown["candidates"]}
-    person = one["person"] | ({field: shown["person"][field]} if field in shown["person"] else {})
+    revealed = {candidate["lms_id"]: candidate["account"].get(field, "") for candidate in shown["candidates"]}
+    person = match["person"] | ({field: shown["person"][field]} if field in shown["person"] else {})
     accounts = [
-        each | {"account": each["account"] | ({field: plain[each["lms_id"]]} if field in each["account"] else {})}
-        for each in one["candidates"]
-        if each["lms_id"] in plain
+        candidate | {"account": candidate["account"] | ({field: revealed[candidate["lms_id"]]} if field in candidate["account"] else {})}
+        for candidate in match["candidates"]
+        if candidate["lms_id"] in revealed
     ]
-    return one | {"person": person, "candidates": accounts}
+    return match | {"person": person, "candidates": accounts}
 
 
-_HERE: Final = "/trusts/{vpd}/matches"
-_ONE: Final = f"{_HERE}/{{person}}"
+_BASE_PATH: Final = "/trusts/{vpd}/matches"
+_MATCH_PATH: Final = f"{_BASE_PATH}/{{person}}"
 PAGES: Final[dict[tuple[str, str], Page]] = {
-    ("GET", _HERE): listing,
-    ("POST", _HERE): find,
-    ("GET", _ONE): show,
-    ("POST", f"{_ONE}/reveal"): reveal,
-    ("POST", f"{_ONE}/decide"): decide,
-    ("GET", f"{_ONE}/undo"): ask_undo,
-    ("POST", f"{_ONE}/undo"): undo,
+    ("GET", _BASE_PATH): list_matches,
+    ("POST", _BASE_PATH): find,
+    ("GET", _MATCH_PATH): show,
+    ("POST", f"{_MATCH_PATH}/reveal"): reveal,
+    ("POST", f"{_MATCH_PATH}/decide"): decide,
+    ("GET", f"{_MATCH_PATH}/undo"): confirm_undo,
+    ("POST", f"{_MATCH_PATH}/undo"): undo,
 }

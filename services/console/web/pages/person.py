@@ -8,18 +8,18 @@ from starlette.responses import JSONResponse, Response
 
 from services.console import person_file
 from services.console.web.doing import (
-    handles,
+    load_person_hasher,
 )
-from services.console.web.sheets import attached, sheet
-from services.console.web.site import PageError, Visit
-from services.console.web.words import coded
+from services.console.web.sheets import attachment_headers, csv_response
+from services.console.web.site import PageError, PageRequest
+from services.console.web.words import explain_code_field
 from shared.contracts import common
 from shared.contracts.people import SEARCH_PEOPLE
 from shared.network.service_client import NotFoundError, ServiceError
 
-LONGEST: Final = 60
+MAX_ID_LENGTH: Final = 60
 COLUMNS: Final = ("service", "part", "row", "name", "value")
-PARTS: Final = {
+SERVICE_TITLES: Final = {
     "people": "Person",
     "competency": "Learning",
     "outbound": "Towards the LMS and ESR",
@@ -30,93 +30,93 @@ PARTS: Final = {
 """Section titles for each service, in words meant for the data subject."""
 
 
-async def ask(visit: Visit) -> Response:
+async def show_form(context: PageRequest) -> Response:
     """Show the search form."""
-    return _page(visit)
+    return _render(context)
 
 
-async def find(visit: Visit) -> Response:
+async def find(context: PageRequest) -> Response:
     """Show the data held about a person, masked. The number is posted, so that it appears in no URL."""
-    number = visit.form.get("number", "").strip()[:LONGEST]
+    number = context.form.get("number", "").strip()[:MAX_ID_LENGTH]
     if not number:
-        return _page(visit, 422, problem=("number", "Enter a person ID or an employee number"))
-    found = [] if visit.form.get("exactly") else await _known_as(visit, number)
-    if len(found) > 1:
-        return _page(visit, found=found)
-    person_id = found[0]["person_id"] if found else number
-    file = await _whole(visit, person_id)
-    if not file["services"]:
-        return _page(visit, 422, problem=("number", "Nothing is held of anybody with this number"))
-    await _write_down(visit, "looked up a person", person_id)
-    return _page(visit, file=file)
+        return _render(context, 422, problem=("number", "Enter a person ID or an employee number"))
+    people = [] if context.form.get("exactly") else await _search_people(context, number)
+    if len(people) > 1:
+        return _render(context, people=people)
+    person_id = people[0]["person_id"] if people else number
+    export = await _build_export(context, person_id)
+    if not export["services"]:
+        return _render(context, 422, problem=("number", "Nothing is held of anybody with this number"))
+    await _record_audit(context, "looked up a person", person_id)
+    return _render(context, export=export)
 
 
-async def reveal(visit: Visit) -> Response:
+async def reveal(context: PageRequest) -> Response:
     """Show or download the full export, after auditing who requested it and why."""
-    person_id = visit.form.get("person", "").strip()[:LONGEST]
-    why = visit.form.get("why", "").strip()[:1000]
+    person_id = context.form.get("person", "").strip()[:MAX_ID_LENGTH]
+    why = context.form.get("why", "").strip()[:1000]
     if not person_id:
-        return _page(visit, 422, problem=("number", "Enter a person ID or an employee number"))
-    file = await _whole(visit, person_id)
-    if not file["services"]:
-        return _page(visit, 422, problem=("number", "Nothing is held of anybody with this number"))
+        return _render(context, 422, problem=("number", "Enter a person ID or an employee number"))
+    export = await _build_export(context, person_id)
+    if not export["services"]:
+        return _render(context, 422, problem=("number", "Nothing is held of anybody with this number"))
     if not why:
-        return _page(visit, 422, file=file, problem=("why", "Say why you need it, for example a request's number"))
-    form = visit.form.get("as", "page")
-    deed = f"downloaded a person's file ({form})" if form in _FORMS else "revealed a person's file"
-    await _write_down(visit, deed, person_id, why)
-    if form in _FORMS:
-        return _FORMS[form](visit, file)
-    return _page(visit, file=file, shown=True)
+        return _render(context, 422, export=export, problem=("why", "Say why you need it, for example a request's number"))
+    form = context.form.get("as", "page")
+    action = f"downloaded a person's file ({form})" if form in _DOWNLOAD_FORMATS else "revealed a person's file"
+    await _record_audit(context, action, person_id, why)
+    if form in _DOWNLOAD_FORMATS:
+        return _DOWNLOAD_FORMATS[form](context, export)
+    return _render(context, export=export, shown=True)
 
 
-async def _known_as(visit: Visit, number: str) -> list[dict[str, Any]]:
+async def _search_people(context: PageRequest, number: str) -> list[dict[str, Any]]:
     try:
-        found = await visit.site.client.call(SEARCH_PEOPLE.at(visit.vpd), q=number)
+        people = await context.site.client.call(SEARCH_PEOPLE.at(context.vpd), q=number)
     except NotFoundError:
         return []
     except ServiceError:
-        raise _away("people") from None
-    return [person.to_json() for person in found]
+        raise _unavailable_error("people") from None
+    return [person.to_json() for person in people]
 
 
-async def _whole(visit: Visit, person_id: str) -> dict[str, Any]:
-    async def held(service: str) -> list[dict[str, Any]]:
+async def _build_export(context: PageRequest, person_id: str) -> dict[str, Any]:
+    async def fetch_sections(service: str) -> list[dict[str, Any]]:
         try:
-            data = await visit.site.client.call(common.GET_PERSONAL_DATA.on(service).at(visit.vpd, person_id))
+            data = await context.site.client.call(common.GET_PERSONAL_DATA.on(service).at(context.vpd, person_id))
         except ServiceError:
-            raise _away(service) from None
+            raise _unavailable_error(service) from None
         return [section.to_json() for section in data.sections]
 
-    site = visit.site
-    return await person_file.whole(held, site.reader, site.clock, visit.vpd, person_id)
+    site = context.site
+    return await person_file.build_export(fetch_sections, site.reader, site.clock, context.vpd, person_id)
 
 
-def _away(service: str) -> PageError:
+def _unavailable_error(service: str) -> PageError:
     return PageError(503, f"The service {service} does not answer; the file would have a gap. Try again in a moment.")
 
 
-async def _write_down(visit: Visit, deed: str, person_id: str, why: str = "") -> None:
-    subject = (await handles(visit))(person_id)
-    await visit.site.sessions.write_down(visit.vpd, visit.caller.who, deed, subject=subject, why=why)
+async def _record_audit(context: PageRequest, action: str, person_id: str, why: str = "") -> None:
+    subject = (await load_person_hasher(context))(person_id)
+    await context.site.sessions.record_audit(context.vpd, context.caller.who, action, subject=subject, why=why)
 
 
-def _as_json(_: Visit, file: dict[str, Any]) -> Response:
-    return JSONResponse(file, headers=attached(person_file.name_of(file, "json", _made(file))))
+def _as_json(_: PageRequest, export: dict[str, Any]) -> Response:
+    return JSONResponse(export, headers=attachment_headers(person_file.make_file_name(export, "json", _created_at(export))))
 
 
-def _as_csv(_: Visit, file: dict[str, Any]) -> Response:
-    rows = [COLUMNS, *person_file.rows_of(file)]
-    return sheet(person_file.name_of(file, "csv", _made(file)), rows)
+def _as_csv(_: PageRequest, export: dict[str, Any]) -> Response:
+    rows = [COLUMNS, *person_file.iter_values(export)]
+    return csv_response(person_file.make_file_name(export, "csv", _created_at(export)), rows)
 
 
-def _as_html(visit: Visit, file: dict[str, Any]) -> Response:
-    written = visit.site.templates.get_template("people/download.html").render(trust=visit.trust, file=_told(file))
-    headers = attached(person_file.name_of(file, "html", _made(file)))
-    return Response(written, media_type="text/html", headers=headers)
+def _as_html(context: PageRequest, export: dict[str, Any]) -> Response:
+    html = context.site.templates.get_template("people/download.html").render(trust=context.trust, file=_display_export(export))
+    headers = attachment_headers(person_file.make_file_name(export, "html", _created_at(export)))
+    return Response(html, media_type="text/html", headers=headers)
 
 
-_FORMS: Final[dict[str, Callable[[Visit, dict[str, Any]], Response]]] = {
+_DOWNLOAD_FORMATS: Final[dict[str, Callable[[PageRequest, dict[str, Any]], Response]]] = {
     "json": _as_json,
     "csv": _as_csv,
     "html": _as_html,
@@ -124,45 +124,45 @@ _FORMS: Final[dict[str, Callable[[Visit, dict[str, Any]], Response]]] = {
 """The download formats."""
 
 
-def _made(file: dict[str, Any]) -> datetime:
-    return datetime.fromisoformat(file["made_at"])
+def _created_at(export: dict[str, Any]) -> datetime:
+    return datetime.fromisoformat(export["made_at"])
 
 
-def _told(file: dict[str, Any]) -> dict[str, Any]:
+def _display_export(export: dict[str, Any]) -> dict[str, Any]:
     """Return the export with each row as a list of name, value and, for a code, its meaning."""
 
-    def told(service: str, section: dict[str, Any]) -> dict[str, Any]:
+    def display_section(service: str, section: dict[str, Any]) -> dict[str, Any]:
         rows = (
-            [(name, value, coded(service, name, value)) for name, value in person_file.flat(row)]
+            [(name, value, explain_code_field(service, name, value)) for name, value in person_file.flatten(row)]
             for row in section["rows"]
         )
         return section | {"rows": list(rows)}
 
     services = [
-        {"title": PARTS[service["service"]], "sections": [told(service["service"], one) for one in service["sections"]]}
-        for service in file["services"]
+        {"title": SERVICE_TITLES[service["service"]], "sections": [display_section(service["service"], entry) for entry in service["sections"]]}
+        for service in export["services"]
     ]
-    return file | {"services": services}
+    return export | {"services": services}
 
 
-def _page(
-    visit: Visit,
+def _render(
+    context: PageRequest,
     status: int = 200,
     *,
-    file: dict[str, Any] | None = None,
-    found: list[dict[str, Any]] | None = None,
+    export: dict[str, Any] | None = None,
+    people: list[dict[str, Any]] | None = None,
     problem: tuple[str, str] | None = None,
     shown: bool = False,
 ) -> Response:
-    masked = [one | {"title": PARTS[one["service"]]} for one in person_file.counted(file)] if file else []
-    return visit.page(
+    masked = [entry | {"title": SERVICE_TITLES[entry["service"]]} for entry in person_file.summarise_export(export)] if export else []
+    return context.page(
         "people/person.html",
         status,
-        trust=visit.trust,
-        person_id=file["person_id"] if file else "",
+        trust=context.trust,
+        person_id=export["person_id"] if export else "",
         masked=masked,
-        file=_told(file) if file and shown else None,
+        file=_display_export(export) if export and shown else None,
         not_included=person_file.NOT_INCLUDED,
-        found=found or [],
+        found=people or [],
         problem=problem,
     )

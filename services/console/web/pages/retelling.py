@@ -7,45 +7,45 @@ from starlette.responses import RedirectResponse, Response
 
 from services.console.peers import SERVICES
 from services.console.web.doing import (
-    SAY_WHY,
-    act,
+    REASON_REQUIRED_MESSAGE,
+    call_action,
     fetch_optional_json,
-    why_of,
+    form_reason,
 )
-from services.console.web.site import Page, Visit
+from services.console.web.site import Page, PageRequest
 from shared.contracts import common
 from shared.network.service_client import RefusedError
 
-DONE: Final = "Every service has begun to tell again what it knows. This page shows what is left."
+SUCCESS_MESSAGE: Final = "Every service has begun to tell again what it knows. This page shows what is left."
 
 
-async def show(visit: Visit) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show how much remains to be republished."""
-    return await _page(visit, done=DONE if visit.asked("done") else "")
+    return await _render(context, done=SUCCESS_MESSAGE if context.asked("done") else "")
 
 
-async def ask(visit: Visit) -> Response:
+async def start_resync(context: PageRequest) -> Response:
     """Start a resync in every service."""
-    why = why_of(visit)
+    why = form_reason(context)
     if not why:
-        return await _page(visit, 422, problem=("why", SAY_WHY))
+        return await _render(context, 422, problem=("why", REASON_REQUIRED_MESSAGE))
     try:
         for service in SERVICES:
-            await act(visit, common.START_RESYNC.on(service).at(visit.vpd), who=visit.caller.who, why=why)
+            await call_action(context, common.START_RESYNC.on(service).at(context.vpd), who=context.caller.who, why=why)
     except RefusedError as error:
-        return await _page(visit, 409, problem=("why", error.sentence))
-    return RedirectResponse(visit.path("retelling", done="yes"), 303)
+        return await _render(context, 409, problem=("why", error.sentence))
+    return RedirectResponse(context.path("retelling", done="yes"), 303)
 
 
-async def _page(visit: Visit, status: int = 200, **said: object) -> Response:
-    found = await asyncio.gather(
-        *(fetch_optional_json(visit, common.GET_RESYNC.on(service).at(visit.vpd)) for service in SERVICES)
+async def _render(context: PageRequest, status: int = 200, **extra: object) -> Response:
+    progress = await asyncio.gather(
+        *(fetch_optional_json(context, common.GET_RESYNC.on(service).at(context.vpd)) for service in SERVICES)
     )
-    about = {"problem": None, "done": ""} | said
-    return visit.page(
-        "retelling.html", status, trust=visit.trust, left=dict(zip(SERVICES, found, strict=True)), **about
+    variables = {"problem": None, "done": ""} | extra
+    return context.page(
+        "retelling.html", status, trust=context.trust, left=dict(zip(SERVICES, progress, strict=True)), **variables
     )
 
 
-_HERE: Final = "/trusts/{vpd}/retelling"
-PAGES: Final[dict[tuple[str, str], Page]] = {("GET", _HERE): show, ("POST", _HERE): ask}
+_BASE_PATH: Final = "/trusts/{vpd}/retelling"
+PAGES: Final[dict[tuple[str, str], Page]] = {("GET", _BASE_PATH): show, ("POST", _BASE_PATH): start_resync}

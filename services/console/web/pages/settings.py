@@ -8,7 +8,7 @@ from starlette.responses import Response
 
 from services.console.notices.health import list_failing_recipients
 from services.console.notices.recipients import list_hosting_channels, list_trust_channels
-from services.console.web.site import Visit
+from services.console.web.site import PageRequest
 from shared.errors import ConfigurationError
 from shared.esr.profile import load_profile
 
@@ -20,7 +20,7 @@ _LOGIN: Final = re.compile(r"(?<=://)[^/@\s]+@")
 Row = tuple[str, str]
 
 
-ELSEWHERE: Final = {"mappings"}
+EXCLUDED_SETTINGS: Final = {"mappings"}
 """Settings that have their own page."""
 FLOWS: Final = {"esr_to_lms": "From ESR", "lms_to_esr": "To ESR"}
 MODES: Final = {
@@ -31,58 +31,58 @@ MODES: Final = {
 }
 
 
-async def show(visit: Visit) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show a trust's explicit settings by section, then the defaults and its profile's file kinds."""
-    chosen = sections(visit.trust.model_dump(mode="json", exclude_defaults=True, exclude=ELSEWHERE))
-    everything = sections(visit.trust.model_dump(mode="json", exclude=ELSEWHERE))
-    rest = [
-        (name, [row for row in rows if row[1] != NOT_SET and row not in dict(chosen).get(name, ())])
+    explicit = group_settings(context.trust.model_dump(mode="json", exclude_defaults=True, exclude=EXCLUDED_SETTINGS))
+    everything = group_settings(context.trust.model_dump(mode="json", exclude=EXCLUDED_SETTINGS))
+    defaults = [
+        (name, [row for row in rows if row[1] != NOT_SET and row not in dict(explicit).get(name, ())])
         for name, rows in everything
     ]
-    async with visit.site.work.reading() as connection:
-        failing = await list_failing_recipients(connection, list_trust_channels([visit.trust]))
-        hosting = await list_failing_recipients(connection, list_hosting_channels(visit.site.config.console))
-    return visit.page(
+    async with context.site.work.reading() as connection:
+        failing = await list_failing_recipients(connection, list_trust_channels([context.trust]))
+        hosting = await list_failing_recipients(connection, list_hosting_channels(context.site.config.console))
+    return context.page(
         "settings.html",
-        trust=visit.trust,
-        sections=chosen,
-        defaults=[(name, rows) for name, rows in rest if rows],
-        kinds=await _kinds(visit),
-        faults=visit.settings_faults,
+        trust=context.trust,
+        sections=explicit,
+        defaults=[(name, rows) for name, rows in defaults if rows],
+        kinds=await _file_kinds(context),
+        faults=context.settings_faults,
         failing=failing,
         failing_hosting=hosting,
     )
 
 
-async def _kinds(visit: Visit) -> list[tuple[str, str, str]]:
+async def _file_kinds(context: PageRequest) -> list[tuple[str, str, str]]:
     """Return the file kinds in the trust's profile; none if it is unreadable, which is a settings error."""
     try:
-        profile = await asyncio.to_thread(load_profile, visit.trust.profile)
+        profile = await asyncio.to_thread(load_profile, context.trust.profile)
     except ConfigurationError:
         return []
     kinds = sorted(profile.kinds.values(), key=lambda kind: (kind.flow, kind.code))
     return [(kind.code, FLOWS.get(kind.flow, kind.flow), MODES.get(kind.mode, kind.mode)) for kind in kinds]
 
 
-def sections(config: dict[str, Any]) -> list[tuple[str, list[Row]]]:
+def group_settings(config: dict[str, Any]) -> list[tuple[str, list[Row]]]:
     """Return the settings by section, each as a path and a formatted value."""
-    plain = [(name, _word(name, value)) for name, value in config.items() if not isinstance(value, dict | list)]
-    found = [("trust", plain)]
+    scalars = [(name, _format_value(name, value)) for name, value in config.items() if not isinstance(value, dict | list)]
+    groups = [("trust", scalars)]
     for name, value in config.items():
         if isinstance(value, dict | list):
-            found.append((name, list(_flat("", value))))
-    return [(name, rows) for name, rows in found if rows]
+            groups.append((name, list(_flatten("", value))))
+    return [(name, rows) for name, rows in groups if rows]
 
 
-def _flat(path: str, value: Any) -> list[Row]:  # noqa: ANN401 - JSON
+def _flatten(path: str, value: Any) -> list[Row]:  # noqa: ANN401 - JSON
     if isinstance(value, dict) and value:
-        return [row for name, inner in value.items() for row in _flat(f"{path}.{name}" if path else name, inner)]
-    if isinstance(value, list) and any(isinstance(one, dict | list) for one in value):
-        return [row for place, inner in enumerate(value, 1) for row in _flat(f"{path} {place}".strip(), inner)]
-    return [(path or "entries", _word(path.rpartition(".")[2], value))]
+        return [row for name, inner in value.items() for row in _flatten(f"{path}.{name}" if path else name, inner)]
+    if isinstance(value, list) and any(isinstance(item, dict | list) for item in value):
+        return [row for index, inner in enumerate(value, 1) for row in _flatten(f"{path} {index}".strip(), inner)]
+    return [(path or "entries", _format_value(path.rpartition(".")[2], value))]
 
 
-def _word(name: str, value: Any) -> str:  # noqa: ANN401 - JSON
+def _format_value(name: str, value: Any) -> str:  # noqa: ANN401 - JSON
     if value in (None, "", [], {}):
         return NOT_SET
     if _SECRET.search(name):
@@ -90,5 +90,5 @@ def _word(name: str, value: Any) -> str:  # noqa: ANN401 - JSON
     if isinstance(value, bool):
         return "yes" if value else "no"
     if isinstance(value, list):
-        return ", ".join(str(one) for one in value)
+        return ", ".join(str(item) for item in value)
     return _LOGIN.sub("", str(value))

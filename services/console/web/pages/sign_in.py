@@ -6,133 +6,133 @@ from urllib.parse import urlsplit
 import structlog
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.access.oidc import GroupsLeftOutError, ProviderUnavailableError, SignInError
+from services.console.web.access.oidc import GroupsOmittedError, ProviderUnavailableError, SignInError
 from services.console.web.access.rights import Caller
 from services.console.web.access.sessions import NO_TRUST
-from services.console.web.site import PageError, Visit
+from services.console.web.site import PageError, PageRequest
 
-PER_ACCOUNT: Final = 5
-PER_ADDRESS: Final = 100
+MAX_ATTEMPTS_PER_ACCOUNT: Final = 5
+MAX_ATTEMPTS_PER_IP: Final = 100
 """The limit on attempts per window. Many users may share one IP address."""
 
-LEFT_OUT: Final = (
+GROUPS_OMITTED_MESSAGE: Final = (
     "You are in so many groups that your organisation's sign-in does not say which. "
     "Ask whoever runs the bridge to give you an app role instead."
 )
 
-TOO_MANY: Final = "There were too many attempts to sign in. Try again in 15 minutes."
+TOO_MANY_ATTEMPTS_MESSAGE: Final = "There were too many attempts to sign in. Try again in 15 minutes."
 
 log = structlog.get_logger(__name__)
 
 
-async def sign_in(visit: Visit) -> Response:
+async def sign_in(context: PageRequest) -> Response:
     """Show the sign-in page, or redirect a user who is already signed in."""
-    if visit.session is not None:
-        return RedirectResponse(safe_path(visit.asked("next")), 303)
-    return _form(visit, 200, "")
+    if context.session is not None:
+        return RedirectResponse(safe_path(context.asked("next")), 303)
+    return _render_form(context, 200, "")
 
 
-async def local(visit: Visit) -> Response:
+async def sign_in_locally(context: PageRequest) -> Response:
     """Sign in with a demo account."""
-    demo = visit.site.demo
+    demo = context.site.demo
     if demo is None:
         raise PageError(404, "There are no local accounts here.")
-    account = visit.form.get("account", "")[:60]
-    allowed = await visit.site.sessions.attempt(f"account {account}", PER_ACCOUNT)
-    if not allowed or not await _by_address(visit):
-        return _form(visit, 429, TOO_MANY)
-    caller = demo.check(account, visit.form.get("password", ""))
+    account = context.form.get("account", "")[:60]
+    allowed = await context.site.sessions.count_attempt(f"account {account}", MAX_ATTEMPTS_PER_ACCOUNT)
+    if not allowed or not await _count_ip_attempt(context):
+        return _render_form(context, 429, TOO_MANY_ATTEMPTS_MESSAGE)
+    caller = demo.authenticate(account, context.form.get("password", ""))
     if caller is None:
-        return _form(visit, 403, "The account or the password is wrong.")
-    await visit.site.sessions.forgive(f"account {account}")
-    return await _let_in(visit, caller, visit.form.get("next", ""))
+        return _render_form(context, 403, "The account or the password is wrong.")
+    await context.site.sessions.reset_attempts(f"account {account}")
+    return await _start_session(context, caller, context.form.get("next", ""))
 
 
-async def start(visit: Visit) -> Response:
+async def start(context: PageRequest) -> Response:
     """Redirect the user to the identity provider."""
-    site = visit.site
+    site = context.site
     if site.provider is None:
         raise PageError(404, "No identity provider is configured.")
-    if not await _by_address(visit):
-        return _form(visit, 429, TOO_MANY)
-    cookie, begun = await site.sessions.begin(safe_path(visit.asked("next")))
+    if not await _count_ip_attempt(context):
+        return _render_form(context, 429, TOO_MANY_ATTEMPTS_MESSAGE)
+    cookie, pending = await site.sessions.begin_sign_in(safe_path(context.asked("next")))
     try:
-        answer = RedirectResponse(await site.provider.start(begun), 303)
+        response = RedirectResponse(await site.provider.start(pending), 303)
     except ProviderUnavailableError as error:
         log.warning("sign-in", code=error.code, error=error.sentence)
-        return _form(visit, 503, "The identity provider does not answer. Try again in a moment.")
-    site.keep(answer, "sign-in", cookie, seconds=600)
-    return answer
+        return _render_form(context, 503, "The identity provider does not answer. Try again in a moment.")
+    site.set_cookie(response, "sign-in", cookie, seconds=600)
+    return response
 
 
-async def callback(visit: Visit) -> Response:
+async def callback(context: PageRequest) -> Response:
     """Complete the sign-in when the user returns from the identity provider."""
-    site = visit.site
-    begun = await site.sessions.come_back(visit.request.cookies.get(site.cookie("sign-in"), ""))
-    if site.provider is None or begun is None:
-        return _form(visit, 403, "This sign-in has ended, or was begun in another browser. Sign in again.")
+    site = context.site
+    pending = await site.sessions.consume_sign_in(context.request.cookies.get(site.cookie_name("sign-in"), ""))
+    if site.provider is None or pending is None:
+        return _render_form(context, 403, "This sign-in has ended, or was begun in another browser. Sign in again.")
     try:
-        caller = await site.provider.finish(begun, dict(visit.request.query_params))
+        caller = await site.provider.finish(pending, dict(context.request.query_params))
     except SignInError as error:
         log.warning("sign-in", code=error.code, error=error.sentence)
-        await site.sessions.write_down(NO_TRUST, "", "sign-in refused", why=error.sentence)
-        again = "You could not be signed in. Sign in again, or ask whoever runs the bridge."
-        return _form(visit, 403, LEFT_OUT if isinstance(error, GroupsLeftOutError) else again)
+        await site.sessions.record_audit(NO_TRUST, "", "sign-in refused", why=error.sentence)
+        message = "You could not be signed in. Sign in again, or ask whoever runs the bridge."
+        return _render_form(context, 403, GROUPS_OMITTED_MESSAGE if isinstance(error, GroupsOmittedError) else message)
     except ProviderUnavailableError as error:
         log.warning("sign-in", code=error.code, error=error.sentence)
-        return _form(visit, 503, "The identity provider does not answer. Try again in a moment.")
+        return _render_form(context, 503, "The identity provider does not answer. Try again in a moment.")
     if not caller.trusts:
-        await site.sessions.write_down(NO_TRUST, caller.who, "sign-in refused", why="no role at any trust")
-        return _form(visit, 403, "You have no role at any trust here. Ask whoever runs the bridge for one.")
-    answer = await _let_in(visit, caller, begun.next)
-    site.drop(answer, "sign-in")
-    return answer
+        await site.sessions.record_audit(NO_TRUST, caller.who, "sign-in refused", why="no role at any trust")
+        return _render_form(context, 403, "You have no role at any trust here. Ask whoever runs the bridge for one.")
+    response = await _start_session(context, caller, pending.next)
+    site.delete_cookie(response, "sign-in")
+    return response
 
 
-async def sign_out(visit: Visit) -> Response:
+async def sign_out(context: PageRequest) -> Response:
     """End the session here, and at the identity provider where it offers that."""
-    site = visit.site
-    if visit.session is not None:
-        await site.sessions.close(visit.session)
+    site = context.site
+    if context.session is not None:
+        await site.sessions.close(context.session)
     target = "/signed-out"
     if site.provider is not None:
         try:
             target = await site.provider.sign_out() or target
         except ProviderUnavailableError as error:
             log.warning("sign-out", code=error.code, error=error.sentence)
-    answer = RedirectResponse(target, 303)
-    site.drop(answer, "session")
-    return answer
+    response = RedirectResponse(target, 303)
+    site.delete_cookie(response, "session")
+    return response
 
 
-async def signed_out(visit: Visit) -> Response:
+async def signed_out(context: PageRequest) -> Response:
     """Show the signed-out page."""
-    return visit.page("frame/signed_out.html")
+    return context.page("frame/signed_out.html")
 
 
 def safe_path(path: str) -> str:
     """Return the path if it is local to this site, otherwise ``/``, to prevent open redirects."""
     parts = urlsplit(path)
-    inside = path.startswith("/") and not path.startswith(("//", "/\\")) and not parts.scheme and not parts.netloc
-    return path if inside and "\\" not in path and path.isprintable() else "/"
+    is_local = path.startswith("/") and not path.startswith(("//", "/\\")) and not parts.scheme and not parts.netloc
+    return path if is_local and "\\" not in path and path.isprintable() else "/"
 
 
-async def _let_in(visit: Visit, caller: Caller, path: str) -> Response:
-    if visit.session is not None:
-        await visit.site.sessions.close(visit.session)
-    answer = RedirectResponse(safe_path(path), 303)
-    visit.site.keep(answer, "session", await visit.site.sessions.open(caller))
-    visit.site.drop(answer, "form")
-    return answer
+async def _start_session(context: PageRequest, caller: Caller, path: str) -> Response:
+    if context.session is not None:
+        await context.site.sessions.close(context.session)
+    response = RedirectResponse(safe_path(path), 303)
+    context.site.set_cookie(response, "session", await context.site.sessions.open(caller))
+    context.site.delete_cookie(response, "form")
+    return response
 
 
-async def _by_address(visit: Visit) -> bool:
-    client = visit.request.client
-    return await visit.site.sessions.attempt(f"address {client.host if client else ''}", PER_ADDRESS)
+async def _count_ip_attempt(context: PageRequest) -> bool:
+    client = context.request.client
+    return await context.site.sessions.count_attempt(f"address {client.host if client else ''}", MAX_ATTEMPTS_PER_IP)
 
 
-def _form(visit: Visit, status: int, problem: str) -> Response:
-    path = visit.form.get("next") or visit.asked("next")
-    site = visit.site
-    way = "local" if site.demo else "provider" if site.provider else ""
-    return visit.page("frame/sign_in.html", status, next=safe_path(path), problem=problem, way=way)
+def _render_form(context: PageRequest, status: int, problem: str) -> Response:
+    path = context.form.get("next") or context.asked("next")
+    site = context.site
+    method = "local" if site.demo else "provider" if site.provider else ""
+    return context.page("frame/sign_in.html", status, next=safe_path(path), problem=problem, way=method)

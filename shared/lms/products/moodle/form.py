@@ -9,25 +9,25 @@ from dataclasses import dataclass, field
 from typing import Final
 from urllib.parse import urlencode
 
-from shared.lms.web_services.client import HEAD, MAX_BYTES
+from shared.lms.web_services.client import FIXED_VARIABLE_COUNT, MAX_FORM_BYTES
 
 Pairs = list[tuple[str, str]]
 Key = int
 """An account's id in Moodle."""
 
-MOST: Final = 100
+MAX_ACCOUNTS_PER_CALL: Final = 100
 """Accounts per call. More are no faster, and leave more outcomes unknown if a response is lost."""
 
 
 @dataclass(frozen=True, slots=True)
-class Entry:
+class UserEntry:
     """One account of a creating or updating call. ``custom``: profile fields by short name."""
 
     values: Mapping[str, str]
     custom: Sequence[tuple[str, str]] = field(default=())
 
     @property
-    def empty(self) -> bool:
+    def is_empty(self) -> bool:
         """Whether there is nothing to write but the id."""
         return not self.custom and set(self.values) <= {"id"}
 
@@ -43,40 +43,40 @@ class Entry:
         return pairs
 
 
-def users_form(entries: Sequence[Entry]) -> Pairs:
+def users_form(entries: Sequence[UserEntry]) -> Pairs:
     """Return the variables of a call for several accounts."""
     return [pair for index, entry in enumerate(entries) for pair in entry.pairs(index)]
 
 
-def fits(entry: Entry, variables: int) -> bool:
+def fits_in_form(entry: UserEntry, variables: int) -> bool:
     """Whether one account fits into a form of so many variables."""
-    pairs = entry.pairs(MOST)
-    return HEAD + len(pairs) <= variables and _size(pairs) <= MAX_BYTES // 2
+    pairs = entry.pairs(MAX_ACCOUNTS_PER_CALL)
+    return FIXED_VARIABLE_COUNT + len(pairs) <= variables and _encoded_size(pairs) <= MAX_FORM_BYTES // 2
 
 
-def packs(entries: Sequence[tuple[Key, Entry]], variables: int) -> Iterator[list[tuple[Key, Entry]]]:
+def batch_entries(entries: Sequence[tuple[Key, UserEntry]], variables: int) -> Iterator[list[tuple[Key, UserEntry]]]:
     """Split the accounts into as few forms as possible. Each account must fit on its own."""
-    pack: list[tuple[Key, Entry]] = []
-    count, size = HEAD, 0
-    for one in entries:
-        pairs = one[1].pairs(MOST)
-        bytes_ = _size(pairs)
-        if pack and (count + len(pairs) > variables or size + bytes_ > MAX_BYTES // 2 or len(pack) == MOST):
-            yield pack
-            pack, count, size = [], HEAD, 0
-        pack.append(one)
+    batch: list[tuple[Key, UserEntry]] = []
+    count, size = FIXED_VARIABLE_COUNT, 0
+    for item in entries:
+        pairs = item[1].pairs(MAX_ACCOUNTS_PER_CALL)
+        entry_size = _encoded_size(pairs)
+        if batch and (count + len(pairs) > variables or size + entry_size > MAX_FORM_BYTES // 2 or len(batch) == MAX_ACCOUNTS_PER_CALL):
+            yield batch
+            batch, count, size = [], FIXED_VARIABLE_COUNT, 0
+        batch.append(item)
         count += len(pairs)
-        size += bytes_
-    if pack:
-        yield pack
+        size += entry_size
+    if batch:
+        yield batch
 
 
-def slices(values: Sequence[str], variables: int, taken: int) -> Iterator[Sequence[str]]:
+def batch_values(values: Sequence[str], variables: int, reserved: int) -> Iterator[Sequence[str]]:
     """Yield lookup values in batches that fit alongside ``reserved`` other variables."""
-    step = min(MOST, variables - HEAD - taken)
+    step = min(MAX_ACCOUNTS_PER_CALL, variables - FIXED_VARIABLE_COUNT - reserved)
     for start in range(0, len(values), step):
         yield values[start : start + step]
 
 
-def _size(pairs: Pairs) -> int:
+def _encoded_size(pairs: Pairs) -> int:
     return len(urlencode(pairs)) + 1

@@ -6,11 +6,11 @@ from typing import Any, Final
 
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.moodle.accounts.search import MoodleSearch
-from shared.lms.web_services.client import MoodleCall
+from shared.lms.web_services.client import MoodleClient
 
 FUNCTION: Final = "local_esrbridge_ask"
 
-MOST: Final = 10_000
+MAX_IDNUMBERS_PER_CALL: Final = 10_000
 """ID numbers per request, well below the form size limit."""
 
 
@@ -20,40 +20,40 @@ class MoodlePlugin:
     Methods raise LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
     """
 
-    def __init__(self, call: MoodleCall, search: MoodleSearch) -> None:
+    def __init__(self, call: MoodleClient, search: MoodleSearch) -> None:
         self._call = call
         self._search = search
 
-    async def is_there(self) -> bool:
+    async def is_available(self) -> bool:
         """Whether the site has the plugin and the service account may call it."""
-        return await self._search.offers(FUNCTION)
+        return await self._search.has_function(FUNCTION)
 
-    async def ask(self, operation: str, rows: Sequence[Any], **given: Any) -> list[Any] | None:  # noqa: ANN401 - JSON
+    async def request(self, operation: str, rows: Sequence[Any], **params: Any) -> list[Any] | None:  # noqa: ANN401 - JSON
         """Return a result for each row, or None if the call's outcome is unknown."""
-        said = json.dumps({**given, "rows": rows})
-        reply = await self._call.call(FUNCTION, [("operation", operation), ("input", said)])
+        payload = json.dumps({**params, "rows": rows})
+        reply = await self._call.call(FUNCTION, [("operation", operation), ("input", payload)])
         if reply.verdict == "lost":
             return None
         try:
-            found = json.loads(reply.value)["rows"]
+            results = json.loads(reply.value)["rows"]
         except (TypeError, ValueError, KeyError):
-            found = None
-        if not isinstance(found, list) or len(found) != len(rows):
+            results = None
+        if not isinstance(results, list) or len(results) != len(rows):
             raise LmsMisconfiguredError(
                 "The ESR Bridge plugin in Moodle does not do what this bridge needs: install the one of this release.",
                 "plugin-old",
             )
-        return found
+        return results
 
-    async def absent(self, idnumbers: Sequence[str]) -> list[str]:
+    async def find_missing_accounts(self, idnumbers: Sequence[str]) -> list[str]:
         """Return the ID numbers that no account has; empty if the site has no plugin."""
-        if not idnumbers or not await self.is_there():
+        if not idnumbers or not await self.is_available():
             return []
         missing: list[str] = []
-        for first in range(0, len(idnumbers), MOST):
-            some = idnumbers[first : first + MOST]
-            found = await self.ask("accounts", some)
-            if found is None:
+        for first in range(0, len(idnumbers), MAX_IDNUMBERS_PER_CALL):
+            batch = idnumbers[first : first + MAX_IDNUMBERS_PER_CALL]
+            results = await self.request("accounts", batch)
+            if results is None:
                 raise LmsUnavailableError("Moodle's answer to a look at accounts did not arrive")
-            missing += [one for one, there in zip(some, found, strict=True) if not there]
+            missing += [idnumber for idnumber, exists in zip(batch, results, strict=True) if not exists]
         return missing

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from shared.lms.product import Capability, Driver, Feed, Product, ReadLock, Reads
+from shared.lms.product import Capability, Driver, Feed, Product, ReadLock, FeedContent
 from shared.lms.products.moodle.settings import MoodleSiteSettings
 from shared.lms.settings import Routing
 
@@ -47,7 +47,7 @@ class CompletionFeed(Feed[MoodleSiteSettings]):
     """Course completions from a custom report, whichever driver writes to the site."""
 
     name = "moodle-completions"
-    reads = Reads.COMPLETIONS
+    reads = FeedContent.COMPLETIONS
     file_prefix = "moodle-"  # older than the rule for prefixes; archived files and an index depend on it
 
     def is_enabled(self, settings: MoodleSiteSettings, routing: Routing) -> bool:
@@ -73,7 +73,7 @@ class CompetencyFeed(Feed[MoodleSiteSettings]):
     """The competencies of the trust's framework, which mappings name as certifications."""
 
     name = "moodle-competencies"
-    reads = Reads.CERTIFICATIONS
+    reads = FeedContent.CERTIFICATIONS
 
     def is_enabled(self, settings: MoodleSiteSettings, routing: Routing) -> bool:
         return routing.learning == RestDriver.name

@@ -8,11 +8,11 @@ from shared.clock import LONDON
 from shared.errors import LmsUnavailableError
 from shared.events import ListedCertification
 from shared.lms.contexts import ReaderContext
-from shared.lms.products.moodle.completion_times import Seconds
-from shared.lms.products.moodle.report import FIRST, Report
+from shared.lms.products.moodle.completion_times import CompletionTimeResolver
+from shared.lms.products.moodle.report import EARLIEST_TIMESTAMP, CompletionReport
 from shared.lms.products.moodle.settings import MoodleSiteSettings
-from shared.lms.reader_port import Changes, ReadCompletion, ReadSoFar, Row
-from shared.lms.web_services.client import MoodleCall
+from shared.lms.reader_port import Changes, ReadCompletion, ReportProgress, ReportRow
+from shared.lms.web_services.client import MoodleClient
 
 COMMIT_LAG_SECONDS: Final = 2
 """The newest seconds are left for the next poll, because calls in flight may still write completions in them."""
@@ -36,8 +36,8 @@ class CompletionReader:
         self._settings = context.settings.moodle.completions
         self._report_id = self._settings.report or 0
         self._client = _create_client(context)
-        self._report = Report(self._client, self._report_id, self._settings.columns)
-        self._times = Seconds(self._client, self._report)
+        self._report = CompletionReport(self._client, self._report_id, self._settings.columns)
+        self._times = CompletionTimeResolver(self._client, self._report)
 
     async def read(self) -> bool:
         """Save new completions. Return True if more are waiting."""
@@ -48,28 +48,28 @@ class CompletionReader:
             progress = None
         first = self._find_first_second(last, progress)
         await self._report.check()
-        rows = [row for row in await self._report.rows(first, last) if row.user.startswith(f"{self._context.vpd}-")]
+        rows = [row for row in await self._report.fetch_rows(first, last) if row.user.startswith(f"{self._context.vpd}-")]
         unseen = await store.find_unseen_rows(sorted(rows))
         for start in range(0, min(len(unseen), MAX_ROWS_PER_POLL), ROWS_PER_FILE):
-            seconds = await self._times.of(unseen[start : start + ROWS_PER_FILE], first, last)
+            seconds = await self._times.resolve(unseen[start : start + ROWS_PER_FILE], first, last)
             await store.save_report_rows({row: _to_completion(row, second) for row, second in seconds.items()})
         if len(unseen) > MAX_ROWS_PER_POLL:
             return True
-        await store.save_report_progress(self._report_id, ReadSoFar(last, progress.full_at if progress else now))
+        await store.save_report_progress(self._report_id, ReportProgress(last, progress.full_at if progress else now))
         return False
 
     async def close(self) -> None:
         """Close connections."""
         await self._client.close()
 
-    def _find_first_second(self, last: int, progress: ReadSoFar | None) -> int:
+    def _find_first_second(self, last: int, progress: ReportProgress | None) -> int:
         """Return the second to read from: some days before the last read ended, or the earliest for a full read."""
         since = self._settings.since
-        earliest = int(datetime.combine(since, time(), LONDON).timestamp()) if since else FIRST
+        earliest = int(datetime.combine(since, time(), LONDON).timestamp()) if since else EARLIEST_TIMESTAMP
         if progress is not None:
             overlap = timedelta(days=self._settings.overlap_days)
             earliest = max(earliest, int(min(progress.high, last) - overlap.total_seconds()))
-        return max(FIRST, min(earliest, last))
+        return max(EARLIEST_TIMESTAMP, min(earliest, last))
 
 
 class CompetencyReader:
@@ -83,7 +83,7 @@ class CompetencyReader:
     async def read(self) -> bool:
         """Save the list. Moodle does not say how long a competency lasts, so the periods are empty."""
         query = [("filters[0][column]", "competencyframeworkid"), ("filters[0][value]", str(self._settings.framework))]
-        names = _parse_names(await self._client.ask("core_competency_list_competencies", query))
+        names = _parse_names(await self._client.query("core_competency_list_competencies", query))
         certifications = [
             ListedCertification(idnumber, name, renewal="", active_period="", window_period="")
             for idnumber, name in sorted(names.items())
@@ -97,9 +97,9 @@ class CompetencyReader:
         await self._client.close()
 
 
-def _create_client(context: ReaderContext[MoodleSiteSettings]) -> MoodleCall:
+def _create_client(context: ReaderContext[MoodleSiteSettings]) -> MoodleClient:
     settings = context.settings
-    return MoodleCall(
+    return MoodleClient(
         settings.url,
         context.open_secret(settings.token_file),
         timeout=settings.timeout_seconds,
@@ -108,7 +108,7 @@ def _create_client(context: ReaderContext[MoodleSiteSettings]) -> MoodleCall:
     )
 
 
-def _to_completion(row: Row, second: int) -> ReadCompletion:
+def _to_completion(row: ReportRow, second: int) -> ReadCompletion:
     digest = hashlib.sha256(f"{row.user}|{row.course}|{second}".encode()).hexdigest()
     return ReadCompletion(f"M{digest[:31]}", row.user, row.course, datetime.fromtimestamp(second, UTC), row.course)
 

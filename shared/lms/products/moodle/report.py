@@ -10,64 +10,64 @@ from typing import Any, Final
 
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.moodle.settings import ReportColumns
-from shared.lms.reader_port import Row
-from shared.lms.web_services.client import MoodleCall
+from shared.lms.reader_port import ReportRow
+from shared.lms.web_services.client import MoodleClient
 
 _FILTER: Final = "core_reportbuilder_set_filters"
 _RETRIEVE: Final = "core_reportbuilder_retrieve_report"
 _TIME: Final = "completion:timecompleted"
-_RANGE: Final = 3
+_RANGE_OPERATOR: Final = 3
 """Moodle's range operator. Both ends are inclusive, and 0 leaves an end open."""
 
-FIRST: Final = 1
+EARLIEST_TIMESTAMP: Final = 1
 """The earliest timestamp that can be queried. No completion has it."""
 
-PAGE: Final = 5000
+PAGE_SIZE: Final = 5000
 """Rows per response."""
 
 
-class Report:
+class CompletionReport:
     """One report on one site. Moodle stores its filter between calls, so it allows only one user at a time.
 
     Methods raise LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
     """
 
-    def __init__(self, call: MoodleCall, report: int, columns: ReportColumns) -> None:
+    def __init__(self, call: MoodleClient, report: int, columns: ReportColumns) -> None:
         self._call = call
         self._report = report
         self._columns = columns
 
     async def check(self) -> None:
         """Check that the filter exists: Moodle accepts an unknown filter and then returns everything."""
-        _, total = await self._page(FIRST, FIRST, PAGE)
+        _, total = await self._fetch_page(EARLIEST_TIMESTAMP, EARLIEST_TIMESTAMP, PAGE_SIZE)
         if total:
             raise LmsMisconfiguredError("The report has no filter on the time of completion; add it.", "filter-missing")
 
-    async def rows(self, first: int, last: int) -> set[Row]:
+    async def fetch_rows(self, first: int, last: int) -> set[ReportRow]:
         """Return the completions in an inclusive time range. A person with two enrolments appears once."""
-        rows, total = await self._page(first, last, PAGE)
-        if total <= PAGE:
+        rows, total = await self._fetch_page(first, last, PAGE_SIZE)
+        if total <= PAGE_SIZE:
             return rows
         if first >= last:
-            return (await self._page(first, last, 0))[0]
+            return (await self._fetch_page(first, last, 0))[0]
         middle = (first + last) // 2
-        return await self.rows(first, middle) | await self.rows(middle + 1, last)
+        return await self.fetch_rows(first, middle) | await self.fetch_rows(middle + 1, last)
 
-    async def _page(self, first: int, last: int, size: int) -> tuple[set[Row], int]:
+    async def _fetch_page(self, first: int, last: int, size: int) -> tuple[set[ReportRow], int]:
         """Return rows and how many there are in all; those without a user or a course are left out. Size 0: all."""
-        said = {f"{_TIME}_operator": _RANGE, f"{_TIME}_from": first, f"{_TIME}_to": last}
-        await self._ask(_FILTER, [("parameters", "{}"), ("values", json.dumps(said))])
-        answer = await self._ask(_RETRIEVE, [("page", "0"), ("perpage", str(size))])
+        filter_values = {f"{_TIME}_operator": _RANGE_OPERATOR, f"{_TIME}_from": first, f"{_TIME}_to": last}
+        await self._request(_FILTER, [("parameters", "{}"), ("values", json.dumps(filter_values))])
+        response = await self._request(_RETRIEVE, [("page", "0"), ("perpage", str(size))])
         try:
-            data = answer["data"]
+            data = response["data"]
             self._require_columns(len(data["headers"]))
             cells = [row["columns"] for row in data["rows"]]
-            rows = {self._row(one) for one in cells}
+            rows = {self._parse_row(row_cells) for row_cells in cells}
             return {row for row in rows if row.user and row.course}, int(data["totalrowcount"])
         except (KeyError, TypeError, ValueError, IndexError, AttributeError) as error:
             raise LmsUnavailableError(f"Moodle sent a report of another shape ({type(error).__name__})") from None
 
-    async def _ask(self, function: str, pairs: list[tuple[str, str]]) -> Any:  # noqa: ANN401 - any JSON
+    async def _request(self, function: str, pairs: list[tuple[str, str]]) -> Any:  # noqa: ANN401 - any JSON
         reply = await self._call.exchange(function, [("reportid", str(self._report)), *pairs])
         if reply.finding is not None and reply.finding.code == "function-unknown":
             raise LmsMisconfiguredError("Moodle has no report with the id of lms.moodle.completions.", "report-unknown")
@@ -83,10 +83,10 @@ class Report:
         if max(self._columns.user, self._columns.course, self._columns.completed) >= number:
             raise LmsMisconfiguredError(f"The report has {number} columns, fewer than are named.", "column-missing")
 
-    def _row(self, cells: list[Any]) -> Row:
+    def _parse_row(self, cells: list[Any]) -> ReportRow:
         """Parse a row. Its cells are rendered for a web page, so they may contain HTML entities."""
         user, course, shown = (
-            html.unescape(cells[place] or "").strip()
-            for place in (self._columns.user, self._columns.course, self._columns.completed)
+            html.unescape(cells[index] or "").strip()
+            for index in (self._columns.user, self._columns.course, self._columns.completed)
         )
-        return Row(user, course, shown)
+        return ReportRow(user, course, shown)

@@ -8,9 +8,9 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from shared.errors import LmsUnavailableError
-from shared.lms.products.moodle.form import Entry, Key, fits, packs, users_form
+from shared.lms.products.moodle.form import UserEntry, Key, fits_in_form, batch_entries, users_form
 from shared.lms.web_services import errors as moodle_errors
-from shared.lms.web_services.client import MoodleCall, Verdict
+from shared.lms.web_services.client import MoodleClient, Verdict
 
 _CREATE: Final = "core_user_create_users"
 _UPDATE: Final = "core_user_update_users"
@@ -33,57 +33,57 @@ Code = str
 class MoodleWriter:
     """Writes to one site. Methods raise LmsUnavailableError, LmsBusyError and LmsMisconfiguredError."""
 
-    def __init__(self, call: MoodleCall) -> None:
+    def __init__(self, call: MoodleClient) -> None:
         self._call = call
 
-    def fits(self, entry: Entry) -> bool:
+    def fits(self, entry: UserEntry) -> bool:
         """Whether one account can be sent at all."""
-        return fits(entry, self._call.variables)
+        return fits_in_form(entry, self._call.variables)
 
-    async def create(self, entry: Entry) -> Verdict:
+    async def create(self, entry: UserEntry) -> Verdict:
         """Create one account."""
         return (await self._call.call(_CREATE, users_form([entry]))).verdict
 
-    async def update(self, entries: Mapping[Key, Entry]) -> dict[Key, Code]:
+    async def update(self, entries: Mapping[Key, UserEntry]) -> dict[Key, Code]:
         """Update accounts that each fit a form. Return a code for each, empty if Moodle gave no warning."""
         codes: dict[Key, Code] = {}
-        for pack in packs(list(entries.items()), self._call.variables):
+        for batch in batch_entries(list(entries.items()), self._call.variables):
             if LOST in codes.values():
-                codes |= {key: NOT_TRIED for key, _ in pack}
+                codes |= {key: NOT_TRIED for key, _ in batch}
             else:
-                codes |= await self._pack(pack)
+                codes |= await self._update_batch(batch)
         return codes
 
-    async def _pack(self, pack: Sequence[tuple[Key, Entry]]) -> dict[Key, Code]:
-        reply = await self._call.call(_UPDATE, users_form([entry for _, entry in pack]))
+    async def _update_batch(self, batch: Sequence[tuple[Key, UserEntry]]) -> dict[Key, Code]:
+        reply = await self._call.call(_UPDATE, users_form([entry for _, entry in batch]))
         match reply.verdict:
             case "done":
-                return {key: "" for key, _ in pack} | _warned(reply.value)
+                return {key: "" for key, _ in batch} | _parse_warnings(reply.value)
             case "lost":
-                return {key: LOST for key, _ in pack}
-            case "refused" if len(pack) > 1:
-                return await self._halves(pack)
+                return {key: LOST for key, _ in batch}
+            case "refused" if len(batch) > 1:
+                return await self._update_in_halves(batch)
             case "refused":
-                return {key: REFUSED for key, _ in pack}
+                return {key: REFUSED for key, _ in batch}
             case _:
-                return {key: UNSURE for key, _ in pack}
+                return {key: UNSURE for key, _ in batch}
 
-    async def _halves(self, pack: Sequence[tuple[Key, Entry]]) -> dict[Key, Code]:
-        half = len(pack) // 2
-        codes = await self._pack(pack[:half])
+    async def _update_in_halves(self, batch: Sequence[tuple[Key, UserEntry]]) -> dict[Key, Code]:
+        half = len(batch) // 2
+        codes = await self._update_batch(batch[:half])
         if LOST in codes.values():
-            return codes | {key: NOT_TRIED for key, _ in pack[half:]}
-        return codes | await self._pack(pack[half:])
+            return codes | {key: NOT_TRIED for key, _ in batch[half:]}
+        return codes | await self._update_batch(batch[half:])
 
 
-def _warned(value: object) -> dict[Key, Code]:
+def _parse_warnings(value: object) -> dict[Key, Code]:
     """Return our codes for Moodle's warnings, by the id of the account they are about."""
     try:
         warnings = value["warnings"]  # type: ignore[index]
-        return {int(one["itemid"]): _warning(one["warningcode"]) for one in warnings}
+        return {int(warning["itemid"]): _map_warning_code(warning["warningcode"]) for warning in warnings}
     except (KeyError, TypeError, ValueError) as error:
         raise LmsUnavailableError(f"what answered is not Moodle ({type(error).__name__})") from None
 
 
-def _warning(code: str) -> Code:
+def _map_warning_code(code: str) -> Code:
     return WRITE_FAILED if code == moodle_errors.CONFLICT else moodle_errors.WARNINGS.get(code, REFUSED)

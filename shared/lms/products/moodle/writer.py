@@ -14,21 +14,21 @@ import httpx2
 from shared.errors import ConfigurationError
 from shared.lms.account_settings import FieldMapping
 from shared.lms.products.moodle.accounts import checks, rules
-from shared.lms.products.moodle.accounts.adopt import adopt, candidates
-from shared.lms.products.moodle.accounts.guard import KeyLocks, Unsettled
-from shared.lms.products.moodle.accounts.rows import candidate
+from shared.lms.products.moodle.accounts.adopt import adopt, search_candidates
+from shared.lms.products.moodle.accounts.guard import KeyLocks, PendingWrites
+from shared.lms.products.moodle.accounts.rows import to_candidate
 from shared.lms.products.moodle.accounts.search import MoodleSearch
-from shared.lms.products.moodle.accounts.sync import MoodleKeeper
-from shared.lms.products.moodle.accounts.update import Answers, rejected
+from shared.lms.products.moodle.accounts.sync import AccountSynchroniser
+from shared.lms.products.moodle.accounts.update import ResultsByIdnumber, rejected
 from shared.lms.products.moodle.learning import checks as learning_checks
 from shared.lms.products.moodle.learning.ratings import MoodleRatings
 from shared.lms.products.moodle.plugin_client import MoodlePlugin
 from shared.lms.products.moodle.settings import MoodleSiteSettings
 from shared.lms.products.moodle.write_calls import MoodleWriter
-from shared.lms.web_services.client import MoodleCall
-from shared.lms.writer_port import Account, Answer, Candidate, Certification, Evidence, Finding, Sought
+from shared.lms.web_services.client import MoodleClient
+from shared.lms.writer_port import Account, OperationResult, Candidate, Certification, Evidence, Finding, AccountSearchCriteria
 
-SETTLING: Final = 60.0
+MIN_COMMIT_DELAY_SECONDS: Final = 60.0
 """The minimum time to allow for a call that is still running at the site after it timed out."""
 
 
@@ -50,122 +50,122 @@ class MoodleRest:
         transport: httpx2.AsyncBaseTransport | None = None,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        self.settling = max(SETTLING, 2 * settings.timeout_seconds)
-        self._menus = {one.to: one.options for one in fields if one.kind == "menu"}
-        self._call = MoodleCall(
+        self.commit_delay_seconds = max(MIN_COMMIT_DELAY_SECONDS, 2 * settings.timeout_seconds)
+        self._menus = {mapping.to: mapping.options for mapping in fields if mapping.kind == "menu"}
+        self._call = MoodleClient(
             settings.url,
             token,
             timeout=settings.timeout_seconds,
             variables=settings.moodle.variables,
             transport=transport,
         )
-        self._search = MoodleSearch(self._call, settings.moodle.known_user, _zone(settings.time_zone))
+        self._search = MoodleSearch(self._call, settings.moodle.known_user, _load_zone(settings.time_zone))
         self._writer = MoodleWriter(self._call)
-        self._keeper = MoodleKeeper(self._search, self._writer, Unsettled(self.settling, clock))
+        self._accounts = AccountSynchroniser(self._search, self._writer, PendingWrites(self.commit_delay_seconds, clock))
         self._locks = KeyLocks()
         self._moodle = settings.moodle
         self._plugin = MoodlePlugin(self._call, self._search)
-        self._ratings = MoodleRatings(self._call, self._search, settings.moodle, self.settling, clock)
+        self._ratings = MoodleRatings(self._call, self._search, settings.moodle, self.commit_delay_seconds, clock)
 
     async def check(self) -> list[Finding]:
         """Check that the site is usable and would store what we send."""
         if self._moodle.framework is None:
-            return await checks.findings(self._call, self._search)
-        found = await checks.findings(self._call, self._search, learning_checks.FUNCTIONS)
-        return found or await learning_checks.findings(self._call, self._search, self._moodle)
+            return await checks.check_site(self._call, self._search)
+        findings = await checks.check_site(self._call, self._search, learning_checks.FUNCTIONS)
+        return findings or await learning_checks.check_framework(self._call, self._search, self._moodle)
 
     async def close(self) -> None:
         """Close connections."""
         await self._call.close()
 
-    async def ensure_account(self, accounts: Sequence[Account]) -> list[Answer]:
+    async def ensure_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         """Create or update accounts. Suspended accounts stay suspended."""
-        return await self._keep(accounts, self._keeper.ensure)
+        return await self._apply_to_accounts(accounts, self._accounts.ensure)
 
-    async def update_account(self, accounts: Sequence[Account]) -> list[Answer]:
+    async def update_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         """Update existing accounts. Suspended accounts stay suspended."""
-        return await self._keep(accounts, self._keeper.update)
+        return await self._apply_to_accounts(accounts, self._accounts.update)
 
-    async def suspend(self, idnumbers: Sequence[str]) -> list[Answer]:
+    async def suspend(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Suspend accounts: their open sessions end at once."""
-        return await self._flag(idnumbers, suspended=True)
+        return await self._set_suspended(idnumbers, suspended=True)
 
-    async def reactivate(self, idnumbers: Sequence[str]) -> list[Answer]:
+    async def reactivate(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Reactivate suspended accounts."""
-        return await self._flag(idnumbers, suspended=False)
+        return await self._set_suspended(idnumbers, suspended=False)
 
     async def find_account(self, idnumber: str) -> Candidate | None:
         """Return the account as Moodle holds it, or None. Of several with this idnumber it is the oldest."""
         rows = (await self._search.by_idnumbers([idnumber])).get(idnumber)
-        return candidate(rows[0]) if rows else None
+        return to_candidate(rows[0]) if rows else None
 
-    async def absent(self, idnumbers: Sequence[str]) -> list[str]:
+    async def find_missing_accounts(self, idnumbers: Sequence[str]) -> list[str]:
         """Return the idnumbers that no account has, if the site can check them in bulk."""
-        return await self._plugin.absent(idnumbers)
+        return await self._plugin.find_missing_accounts(idnumbers)
 
-    async def candidates(self, sought: Sequence[Sought]) -> list[list[Candidate]]:
+    async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
         """Return, for each person, the accounts with the same idnumber, username, address or last name.
 
         The employee number counts as an idnumber and as a username.
         """
-        return await candidates(self._search, sought)
+        return await search_candidates(self._search, sought)
 
-    async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> Answer:
+    async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
         """Give an account our idnumber, unless that is another's, or the account already is another person's."""
         async with self._locks.hold([f"id/{idnumber}"]):
             return await adopt(self._search, self._writer, lms_id, idnumber, instead_of)
 
-    async def record_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
+    async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         """Rate the competency with the certification's idnumber, with the dates in the note."""
         return await self._ratings.record(certifications)
 
-    async def add_evidence(self, evidence: Sequence[Evidence]) -> list[Answer]:
+    async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         """Note evidence under the competency that is set for it; without one it is refused with ``no-evidence``."""
         return await self._ratings.add_evidence(evidence)
 
-    async def _keep(
-        self, accounts: Sequence[Account], work: Callable[[Mapping[str, Account]], Awaitable[Answers]]
-    ) -> list[Answer]:
+    async def _apply_to_accounts(
+        self, accounts: Sequence[Account], operation: Callable[[Mapping[str, Account]], Awaitable[ResultsByIdnumber]]
+    ) -> list[OperationResult]:
         """Apply an operation to all valid accounts. Repeated idnumbers go into successive batches."""
-        tidied = [rules.tidy(account) for account in accounts]
-        answers = [rejected(rules.fault(account, self._menus)) for account in tidied]
-        sound = [index for index, answer in enumerate(answers) if not answer.code]
-        for turn in _turns([tidied[index].idnumber for index in sound]):
-            wanted = {tidied[sound[place]].idnumber: tidied[sound[place]] for place in turn}
-            async with self._locks.hold(key for account in wanted.values() for key in _keys(account)):
-                made = await work(wanted)
-            for place in turn:
-                answers[sound[place]] = made[tidied[sound[place]].idnumber]
-        return answers
+        normalised = [rules.normalise_account(account) for account in accounts]
+        results = [rejected(rules.validate_account(account, self._menus)) for account in normalised]
+        valid_indexes = [index for index, result in enumerate(results) if not result.code]
+        for batch in _batches_without_duplicates([normalised[index].idnumber for index in valid_indexes]):
+            desired = {normalised[valid_indexes[position]].idnumber: normalised[valid_indexes[position]] for position in batch}
+            async with self._locks.hold(key for account in desired.values() for key in _lock_keys(account)):
+                batch_results = await operation(desired)
+            for position in batch:
+                results[valid_indexes[position]] = batch_results[normalised[valid_indexes[position]].idnumber]
+        return results
 
-    async def _flag(self, idnumbers: Sequence[str], *, suspended: bool) -> list[Answer]:
-        wanted = sorted(set(idnumbers))
-        if not wanted:
+    async def _set_suspended(self, idnumbers: Sequence[str], *, suspended: bool) -> list[OperationResult]:
+        unique_idnumbers = sorted(set(idnumbers))
+        if not unique_idnumbers:
             return []
-        async with self._locks.hold(f"id/{one}" for one in wanted):
-            answers = await self._keeper.suspend(wanted, suspended=suspended)
-        return [answers[one] for one in idnumbers]
+        async with self._locks.hold(f"id/{idnumber}" for idnumber in unique_idnumbers):
+            results = await self._accounts.suspend(unique_idnumbers, suspended=suspended)
+        return [results[idnumber] for idnumber in idnumbers]
 
 
-def _zone(name: str) -> ZoneInfo:
+def _load_zone(name: str) -> ZoneInfo:
     try:
         return ZoneInfo(name)
     except (KeyError, ValueError, OSError):
         raise ConfigurationError(f"lms.time_zone '{name}' is no time zone; write it like Europe/London") from None
 
 
-def _keys(account: Account) -> tuple[str, ...]:
+def _lock_keys(account: Account) -> tuple[str, ...]:
     """Return the lock keys that concurrently created accounts must not share."""
     return f"id/{account.idnumber}", f"name/{account.username}", f"mail/{account.email.casefold()}"
 
 
-def _turns(keys: Sequence[str]) -> list[list[int]]:
+def _batches_without_duplicates(keys: Sequence[str]) -> list[list[int]]:
     """Group the keys' indexes, in order, into batches without duplicate keys."""
-    turns: list[list[int]] = []
+    batches: list[list[int]] = []
     seen: dict[str, int] = {}
-    for place, key in enumerate(keys):
+    for position, key in enumerate(keys):
         number = seen[key] = seen.get(key, -1) + 1
-        if number == len(turns):
-            turns.append([])
-        turns[number].append(place)
-    return turns
+        if number == len(batches):
+            batches.append([])
+        batches[number].append(position)
+    return batches

@@ -11,84 +11,84 @@ from shared.json_types import Json
 from shared.lms.responses import create_connection_error, raise_for_refusal
 from shared.lms.writer_port import (
     Account,
-    Answer,
+    OperationResult,
     Candidate,
     Certification,
     Evidence,
     Finding,
     HierarchyItem,
     JobAssignment,
-    Sought,
+    AccountSearchCriteria,
 )
 from shared.network.http_client import create_external_client
 
-DEADLINE: Final = 30.0
-AT_ONCE: Final = 200
+TIMEOUT_SECONDS: Final = 30.0
+MAX_OPERATIONS_PER_CALL: Final = 200
 
 
 class SandboxDriver:
     """Calls ``POST /api/operations``. ``transport`` lets the embedded mode call it without a socket."""
 
-    settling: float = 1.0
+    commit_delay_seconds: float = 1.0
 
     def __init__(self, url: str, token: str, transport: httpx2.AsyncBaseTransport | None = None) -> None:
         self._client = create_external_client(
-            base_url=url, headers={"Authorization": f"Bearer {token}"}, timeout=DEADLINE, transport=transport
+            base_url=url, headers={"Authorization": f"Bearer {token}"}, timeout=TIMEOUT_SECONDS, transport=transport
         )
 
     async def check(self) -> list[Finding]:
         """Return nothing: the sandbox keeps what it is sent."""
         return []
 
-    async def ensure_account(self, accounts: Sequence[Account]) -> list[Answer]:
+    async def ensure_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         """Create or update accounts."""
-        return await self._operate([_account("ensure_account", account) for account in accounts])
+        return await self._send_operations([_account_payload("ensure_account", account) for account in accounts])
 
-    async def update_account(self, accounts: Sequence[Account]) -> list[Answer]:
+    async def update_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         """Change accounts."""
-        return await self._operate([_account("update_account", account) for account in accounts])
+        return await self._send_operations([_account_payload("update_account", account) for account in accounts])
 
-    async def suspend(self, idnumbers: Sequence[str]) -> list[Answer]:
+    async def suspend(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Suspend accounts."""
-        return await self._operate([{"operation": "suspend", "idnumber": idnumber} for idnumber in idnumbers])
+        return await self._send_operations([{"operation": "suspend", "idnumber": idnumber} for idnumber in idnumbers])
 
-    async def reactivate(self, idnumbers: Sequence[str]) -> list[Answer]:
+    async def reactivate(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Reactivate accounts."""
-        return await self._operate([{"operation": "reactivate", "idnumber": idnumber} for idnumber in idnumbers])
+        return await self._send_operations([{"operation": "reactivate", "idnumber": idnumber} for idnumber in idnumbers])
 
-    async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> Answer:
+    async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
         """Give an account another idnumber, whatever it has now."""
         del instead_of
-        return (await self._operate([{"operation": "adopt", "account": int(lms_id), "idnumber": idnumber}]))[0]
+        return (await self._send_operations([{"operation": "adopt", "account": int(lms_id), "idnumber": idnumber}]))[0]
 
-    async def record_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
+    async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         """Record completions."""
-        return await self._operate([_completion(one) for one in certifications])
+        return await self._send_operations([_completion_payload(item) for item in certifications])
 
-    async def add_evidence(self, evidence: Sequence[Evidence]) -> list[Answer]:
+    async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         """Add evidence."""
-        return await self._operate([_evidence(one) for one in evidence])
+        return await self._send_operations([_evidence_payload(item) for item in evidence])
 
-    async def withdraw_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
+    async def withdraw_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         """Withdraw completions."""
-        return await self._operate([_completion(one) | {"operation": "withdraw_completion"} for one in certifications])
+        return await self._send_operations([_completion_payload(item) | {"operation": "withdraw_completion"} for item in certifications])
 
-    async def withdraw_evidence(self, evidence: Sequence[Evidence]) -> list[Answer]:
+    async def withdraw_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         """Withdraw evidence."""
-        return await self._operate([_evidence(one) | {"operation": "withdraw_evidence"} for one in evidence])
+        return await self._send_operations([_evidence_payload(item) | {"operation": "withdraw_evidence"} for item in evidence])
 
-    async def put_hierarchy(self, items: Sequence[HierarchyItem]) -> list[Answer]:
+    async def put_hierarchy(self, items: Sequence[HierarchyItem]) -> list[OperationResult]:
         """Create or change organisations and positions."""
-        return await self._operate([_item(one) for one in items])
+        return await self._send_operations([_hierarchy_payload(item) for item in items])
 
-    async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[Answer]:
+    async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
         """Create or change job assignments."""
-        return await self._operate([_job(one) for one in jobs])
+        return await self._send_operations([_job_payload(item) for item in jobs])
 
-    async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[Answer]:
+    async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
         """Remove job assignments."""
-        return await self._operate(
-            [{"operation": "remove_job", "idnumber": one.account, "job": one.idnumber} for one in jobs]
+        return await self._send_operations(
+            [{"operation": "remove_job", "idnumber": item.account, "job": item.idnumber} for item in jobs]
         )
 
     async def find_account(self, idnumber: str) -> Candidate | None:
@@ -96,50 +96,50 @@ class SandboxDriver:
         response = await self._send("GET", f"/api/accounts/{idnumber}")
         if response.status_code == httpx2.codes.NOT_FOUND:
             return None
-        with _understood():
-            return _candidate(response.json())
+        with _parsing_response():
+            return _parse_candidate(response.json())
 
-    async def candidates(self, sought: Sequence[Sought]) -> list[list[Candidate]]:
+    async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
         """Look for accounts with the same user name, e-mail address, first or last name."""
-        found = []
-        for one in sought:
-            shared = {"username": one.username, "email": one.email, "lastname": one.last_name}
-            shared |= {"firstname": one.first_name}
-            known = {name: value for name, value in shared.items() if value}
+        matches = []
+        for person in sought:
+            criteria = {"username": person.username, "email": person.email, "lastname": person.last_name}
+            criteria |= {"firstname": person.first_name}
+            params = {name: value for name, value in criteria.items() if value}
             accounts: list[Candidate] = []
-            if known:
-                response = await self._send("GET", "/api/accounts", params=known)
-                with _understood():
-                    accounts = [_candidate(account) for account in response.json()["accounts"]]
-            found.append(accounts)
-        return found
+            if params:
+                response = await self._send("GET", "/api/accounts", params=params)
+                with _parsing_response():
+                    accounts = [_parse_candidate(account) for account in response.json()["accounts"]]
+            matches.append(accounts)
+        return matches
 
     async def close(self) -> None:
         """Close the connection pool."""
         await self._client.aclose()
 
-    async def _operate(self, operations: Sequence[Mapping[str, Any]]) -> list[Answer]:
-        calls = [operations[first : first + AT_ONCE] for first in range(0, len(operations), AT_ONCE)]
-        return [answer for some in calls for answer in await self._post(some)]
+    async def _send_operations(self, operations: Sequence[Mapping[str, Any]]) -> list[OperationResult]:
+        calls = [operations[first : first + MAX_OPERATIONS_PER_CALL] for first in range(0, len(operations), MAX_OPERATIONS_PER_CALL)]
+        return [result for batch in calls for result in await self._post(batch)]
 
-    async def _post(self, operations: Sequence[Mapping[str, Any]]) -> list[Answer]:
+    async def _post(self, operations: Sequence[Mapping[str, Any]]) -> list[OperationResult]:
         response = await self._send("POST", "/api/operations", json={"operations": operations})
-        with _understood():
-            answers = [
-                Answer("applied" if one["status"] == "applied" else "rejected", one["code"])
-                for one in response.json()["answers"]
+        with _parsing_response():
+            results = [
+                OperationResult("applied" if item["status"] == "applied" else "rejected", item["code"])
+                for item in response.json()["answers"]
             ]
-        if len(answers) != len(operations):
+        if len(results) != len(operations):
             raise LmsUnavailableError("the LMS answered another number of operations than it was sent")
-        return answers
+        return results
 
     async def _send(self, method: str, path: str, **options: Any) -> httpx2.Response:  # noqa: ANN401
         try:
             response = await self._client.request(method, path, **options)
         except httpx2.HTTPError as error:
             raise create_connection_error("the LMS did not answer", error) from error
-        absent = method == "GET" and response.status_code == httpx2.codes.NOT_FOUND
-        if response.is_success or absent:
+        is_not_found = method == "GET" and response.status_code == httpx2.codes.NOT_FOUND
+        if response.is_success or is_not_found:
             return response
         if response.status_code == httpx2.codes.UNAUTHORIZED:
             raise LmsMisconfiguredError(
@@ -150,7 +150,7 @@ class SandboxDriver:
 
 
 @contextmanager
-def _understood() -> Iterator[None]:
+def _parsing_response() -> Iterator[None]:
     """Treat a response of unexpected shape, such as a proxy's page, as an unknown outcome."""
     try:
         yield
@@ -158,21 +158,21 @@ def _understood() -> Iterator[None]:
         raise LmsUnavailableError(f"what answered is not the LMS ({type(error).__name__})") from None
 
 
-def _candidate(found: Json) -> Candidate:
+def _parse_candidate(payload: Json) -> Candidate:
     return Candidate(
-        lms_id=str(found["id"]),
-        idnumber=found["idnumber"],
-        username=found["username"],
-        first_name=found["firstname"],
-        last_name=found["lastname"],
-        email=found["email"],
-        suspended=bool(found["suspended"]),
-        fields={"account_type": found["account_type"], **found["fields"]},
+        lms_id=str(payload["id"]),
+        idnumber=payload["idnumber"],
+        username=payload["username"],
+        first_name=payload["firstname"],
+        last_name=payload["lastname"],
+        email=payload["email"],
+        suspended=bool(payload["suspended"]),
+        fields={"account_type": payload["account_type"], **payload["fields"]},
     )
 
 
-def _account(operation: str, account: Account) -> Json:
-    own = {"middlename": account.middle_names, "auth": account.auth}
+def _account_payload(operation: str, account: Account) -> Json:
+    core_fields = {"middlename": account.middle_names, "auth": account.auth}
     return {
         "operation": operation,
         "idnumber": account.idnumber,
@@ -181,51 +181,51 @@ def _account(operation: str, account: Account) -> Json:
         "lastname": account.last_name,
         "email": account.email,
         "account_type": account.account_type,
-        "fields": own | {field.name: field.value for field in account.fields},
+        "fields": core_fields | {field.name: field.value for field in account.fields},
     }
 
 
-def _completion(one: Certification) -> Json:
+def _completion_payload(item: Certification) -> Json:
     return {
         "operation": "record_completion",
-        "idnumber": one.idnumber,
-        "certification": one.certification,
-        "completed_on": one.completed_on,
-        "expires_on": one.expires_on or None,
+        "idnumber": item.idnumber,
+        "certification": item.certification,
+        "completed_on": item.completed_on,
+        "expires_on": item.expires_on or None,
     }
 
 
-def _evidence(one: Evidence) -> Json:
+def _evidence_payload(item: Evidence) -> Json:
     return {
         "operation": "add_evidence",
-        "idnumber": one.idnumber,
-        "reference": one.reference,
-        "name": one.name,
-        "completed_on": one.completed_on,
-        "expires_on": one.expires_on or None,
+        "idnumber": item.idnumber,
+        "reference": item.reference,
+        "name": item.name,
+        "completed_on": item.completed_on,
+        "expires_on": item.expires_on or None,
     }
 
 
-def _item(one: HierarchyItem) -> Json:
+def _hierarchy_payload(item: HierarchyItem) -> Json:
     return {
         "operation": "put_hierarchy",
-        "kind": one.kind,
-        "idnumber": one.idnumber,
-        "full_name": one.full_name,
-        "parent": one.parent,
+        "kind": item.kind,
+        "idnumber": item.idnumber,
+        "full_name": item.full_name,
+        "parent": item.parent,
     }
 
 
-def _job(one: JobAssignment) -> Json:
+def _job_payload(item: JobAssignment) -> Json:
     return {
         "operation": "put_job",
-        "idnumber": one.account,
-        "job": one.idnumber,
-        "full_name": one.full_name,
-        "start": one.start,
-        "end": one.end,
-        "organisation": one.organisation,
-        "position": one.position,
-        "manager": one.manager,
-        "manager_job": one.manager_job,
+        "idnumber": item.account,
+        "job": item.idnumber,
+        "full_name": item.full_name,
+        "start": item.start,
+        "end": item.end,
+        "organisation": item.organisation,
+        "position": item.position,
+        "manager": item.manager,
+        "manager_job": item.manager_job,
     }

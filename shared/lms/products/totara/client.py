@@ -8,7 +8,7 @@ from typing import Any, Final
 import httpx2
 
 from shared.errors import BridgeError, LmsMisconfiguredError, LmsUnavailableError
-from shared.lms.products.totara.responses import LOST, TOKEN, UNTOLD, Reply, read_reply
+from shared.lms.products.totara.responses import LOST, TOKEN, ERROR_HIDDEN, Reply, read_reply
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.responses import TOO_LARGE, create_connection_error, describe_redirect, raise_for_refusal
 from shared.network.http_client import create_external_client
@@ -28,14 +28,14 @@ _NEVER_SENT: Final = (
     httpx2.UnsupportedProtocol,
 )
 _NO_TOKEN: Final = "the LMS gives no token: check 'graphql.client_id', the client's secret and that it is enabled"  # noqa: S105
-_UNDECIDED: Final = (HTTPStatus.INTERNAL_SERVER_ERROR, HTTPStatus.BAD_GATEWAY, HTTPStatus.GATEWAY_TIMEOUT)
+_UNKNOWN_OUTCOME_STATUSES: Final = (HTTPStatus.INTERNAL_SERVER_ERROR, HTTPStatus.BAD_GATEWAY, HTTPStatus.GATEWAY_TIMEOUT)
 
 
 class LostReplyError(LmsUnavailableError):
     """The request may have been processed, but no usable response arrived."""
 
 
-class TotaraCall:
+class TotaraClient:
     """Calls one site as its service account. ``secret`` is read for each token, so it can be rotated."""
 
     def __init__(
@@ -45,7 +45,7 @@ class TotaraCall:
         transport: httpx2.AsyncBaseTransport | None = None,
     ) -> None:
         self._client_id = settings.graphql.client_id
-        self._batch = settings.graphql.batch
+        self._batch_size = settings.graphql.batch
         self._secret = secret
         self._token = ""
         self._deferred: tuple[LmsUnavailableError, float] | None = None
@@ -58,24 +58,24 @@ class TotaraCall:
         """Close the connection pool."""
         await self._client.aclose()
 
-    async def ask(self, document: Document) -> Reply:
+    async def request(self, document: Document) -> Reply:
         """Return the reply to one document. Raises like ``request_batch``."""
-        return (await self.ask_all([document]))[0]
+        return (await self.request_batch([document]))[0]
 
     async def mutate(self, documents: Sequence[Document]) -> list[Reply]:
         """Send mutations, some in each request, and return a reply to each; the code ``unknown`` where none came.
 
-        Raises as ``ask_all``, but only while nothing is known of any of them.
+        Raises as ``request_batch``, but only while nothing is known of any of them.
         """
         replies: list[Reply] = []
-        while batch := documents[len(replies) : len(replies) + self._batch]:
+        while batch := documents[len(replies) : len(replies) + self._batch_size]:
             try:
-                replies += await self.ask_all(batch)
+                replies += await self.request_batch(batch)
             except LostReplyError:
                 break
             except BridgeError as error:
                 if isinstance(error, LmsMisconfiguredError) and error.finding == TOO_LARGE and len(batch) > 1:
-                    self._batch = len(batch) // 2
+                    self._batch_size = len(batch) // 2
                     continue
                 if not replies:
                     raise
@@ -84,17 +84,17 @@ class TotaraCall:
                 break
         return replies + [LOST] * (len(documents) - len(replies))
 
-    async def ask_all(self, documents: Sequence[Document]) -> list[Reply]:
+    async def request_batch(self, documents: Sequence[Document]) -> list[Reply]:
         """Return the replies to documents that go in one request; a token that is refused is renewed once.
 
         Raises LmsBusyError over the rate limit, LmsUnavailableError when nothing was done, LostReplyError when that
         is not known, LmsMisconfiguredError when the client, its service account or the request is refused.
         """
         self._raise_deferred()
-        fresh = not self._token
+        is_new_token = not self._token
         for is_repeat in (False, True):
             if not self._token:
-                self._token = await self._new_token()
+                self._token = await self._fetch_token()
             headers = {"Authorization": f"Bearer {self._token}"}
             response = await self._send(API_PATH, json=list(documents), headers=headers)
             if response.status_code == HTTPStatus.UNAUTHORIZED:
@@ -105,7 +105,7 @@ class TotaraCall:
             if not any(reply.code == TOKEN for reply in replies):
                 return replies
             self._token = ""  # nothing was done: the token is checked before the documents
-            if fresh:
+            if is_new_token:
                 break
         raise LmsMisconfiguredError(
             "the LMS refuses tokens it has just given; is the API client enabled there?", "client-refused"
@@ -124,24 +124,24 @@ class TotaraCall:
         except ValueError:
             raise LostReplyError("what the LMS answered cannot be read") from None
         if isinstance(body, dict):  # the request as a whole is refused
-            return [self._refused(read_reply(body))]
+            return [self._handle_rejection(read_reply(body))]
         if not isinstance(body, list) or len(body) != len(documents):
             raise LostReplyError("the LMS answered another number of documents than it was sent")
         try:
-            return [read_reply(one) for one in body]
+            return [read_reply(item) for item in body]
         except LmsUnavailableError as error:
             raise LostReplyError(error.sentence) from None
 
-    def _refused(self, reply: Reply) -> Reply:
+    def _handle_rejection(self, reply: Reply) -> Reply:
         if reply.code == "service-account":
             raise LmsMisconfiguredError(
                 "the service account of the API client is suspended or deleted in the LMS", "service-account-locked"
             )
-        if reply.code in (TOKEN, UNTOLD):  # an error level of "none" hides that a token ran out
+        if reply.code in (TOKEN, ERROR_HIDDEN):  # an error level of "none" hides that a token ran out
             return Reply(None, TOKEN)
         raise LmsMisconfiguredError("the LMS refuses what its API is asked; is it Totara 17 or later?", "api-differs")
 
-    async def _new_token(self) -> str:
+    async def _fetch_token(self) -> str:
         form = {
             "grant_type": "client_credentials",
             "client_id": self._client_id,
@@ -175,7 +175,7 @@ def _require_success(response: httpx2.Response) -> None:
     if response.is_redirect:
         finding = describe_redirect(response)
         raise LmsMisconfiguredError(finding.sentence, finding.code)
-    if status in _UNDECIDED:
+    if status in _UNKNOWN_OUTCOME_STATUSES:
         raise LostReplyError(f"the LMS answered HTTP {status}")
     if response.is_client_error and status != HTTPStatus.REQUEST_TIMEOUT:
         message = f"the LMS answered HTTP {status}; check 'lms.url', and that its external API is switched on"

@@ -22,22 +22,22 @@ from shared.errors import (
     TransientError,
 )
 from shared.files import create_private_file
-from shared.saved.names import is_passed_over
+from shared.saved.names import is_ignored_name
 from shared.transport.port import Remote, Session
-from shared.transport.remote import LaterRemote
+from shared.transport.remote import LazyRemote
 
 
-class FileSlot(Protocol):
+class DropFolder(Protocol):
     """The folders for HR Import's input files and its log report.
 
     Raises LmsUnavailableError if they are unreachable, LmsMisconfiguredError if access is denied.
     """
 
-    async def pending(self, name: str) -> bool:
+    async def is_pending(self, name: str) -> bool:
         """Whether a file with this name is still waiting to be imported."""
         ...
 
-    async def place(self, name: str, content: bytes) -> None:
+    async def deliver(self, name: str, content: bytes) -> None:
         """Deliver a file atomically. Raises LmsBusyError if one with this name is pending."""
         ...
 
@@ -45,79 +45,79 @@ class FileSlot(Protocol):
         """Write a complete file under a hidden name, for ``publish``."""
         ...
 
-    async def reveal(self, name: str) -> bool:
+    async def publish(self, name: str) -> bool:
         """Make a staged file visible; its name must be unique. Return False if it is not staged."""
         ...
 
-    async def report(self, pattern: str) -> bytes | None:
+    async def read_report(self, pattern: str) -> bytes | None:
         """Return the newest report whose name matches the glob ``pattern``, or None."""
         ...
 
-    async def waiting(self, pattern: str) -> frozenset[str]:
+    async def list_pending(self, pattern: str) -> frozenset[str]:
         """Return the names of the pending files that match ``pattern``."""
         ...
 
 
-class FolderSlot:
+class LocalDropFolder:
     """Folders of this machine: ``ready`` for files, ``reports`` for the log report."""
 
     def __init__(self, ready: Path, reports: Path) -> None:
         self._ready = ready
         self._reports = reports
 
-    async def pending(self, name: str) -> bool:
+    async def is_pending(self, name: str) -> bool:
         """Whether the file exists."""
         return await asyncio.to_thread((self._ready / name).exists)
 
-    async def place(self, name: str, content: bytes) -> None:
+    async def deliver(self, name: str, content: bytes) -> None:
         """Write under a hidden name, then link it atomically, failing if the name exists."""
-        await asyncio.to_thread(self._place, name, content)
+        await asyncio.to_thread(self._deliver, name, content)
 
     async def stage(self, name: str, content: bytes) -> None:
         """Write under a hidden name."""
         await asyncio.to_thread(self._stage, name, content)
 
-    async def reveal(self, name: str) -> bool:
+    async def publish(self, name: str) -> bool:
         """Rename in one step: a process that dies leaves the file under one of its names, never both."""
-        return await asyncio.to_thread(self._reveal, name)
+        return await asyncio.to_thread(self._publish, name)
 
-    async def report(self, pattern: str) -> bytes | None:
+    async def read_report(self, pattern: str) -> bytes | None:
         """Read the newest matching report."""
-        return await asyncio.to_thread(self._report, pattern)
+        return await asyncio.to_thread(self._read_report, pattern)
 
-    async def waiting(self, pattern: str) -> frozenset[str]:
+    async def list_pending(self, pattern: str) -> frozenset[str]:
         """List the matching files."""
-        return await asyncio.to_thread(self._waiting, pattern)
+        return await asyncio.to_thread(self._list_pending, pattern)
 
-    def _place(self, name: str, content: bytes) -> None:
+    def _deliver(self, name: str, content: bytes) -> None:
         self._stage(name, content)
-        part = self._part(name)
+        part = self._staging_path(name)
         with self._writing():
             try:
                 _link(part, self._ready / name)
             except FileExistsError:
-                raise _busy(name) from None
+                raise _busy_error(name) from None
             finally:
                 part.unlink(missing_ok=True)
 
     def _stage(self, name: str, content: bytes) -> None:
         with self._writing():
             self._ready.mkdir(parents=True, exist_ok=True)
-            with create_private_file(self._part(name)) as file:
+            with create_private_file(self._staging_path(name)) as file:
                 file.write(content)
                 file.flush()
                 os.fsync(file.fileno())
 
-    def _reveal(self, name: str) -> bool:
+    def _publish(self, name: str) -> bool:
         with self._writing():
             try:
-                self._part(name).rename(self._ready / name)
+                self._staging_path(name).rename(self._ready / name)
             except FileNotFoundError:
                 return False
         return True
 
-    def _part(self, name: str) -> Path:
-        return self._ready / _part(name)
+    def _staging_path(self, name: str) -> Path:
+        return self._ready / _staging_name(name)
 
     @contextmanager
     def _writing(self) -> Iterator[None]:
@@ -126,22 +126,22 @@ class FolderSlot:
         except OSError as error:
             raise LmsUnavailableError(f"{self._ready} cannot be written to: {error.strerror}") from None
 
-    def _waiting(self, pattern: str) -> frozenset[str]:
+    def _list_pending(self, pattern: str) -> frozenset[str]:
         try:
             return frozenset(path.name for path in self._ready.iterdir() if fnmatch(path.name, pattern))
         except OSError as error:
             raise LmsUnavailableError(f"{self._ready} cannot be read: {error.strerror}") from None
 
-    def _report(self, pattern: str) -> bytes | None:
+    def _read_report(self, pattern: str) -> bytes | None:
         try:
-            found = [path for path in self._reports.glob("*") if _is_report(path.name, pattern) and path.is_file()]
-            newest = max(found, key=lambda path: (path.stat().st_mtime_ns, path.name), default=None)
+            matches = [path for path in self._reports.glob("*") if _is_report(path.name, pattern) and path.is_file()]
+            newest = max(matches, key=lambda path: (path.stat().st_mtime_ns, path.name), default=None)
             return newest.read_bytes() if newest else None
         except OSError as error:
             raise LmsUnavailableError(f"{self._reports} cannot be read: {error.strerror}") from None
 
 
-class RemoteSlot:
+class RemoteDropFolder:
     """Remote folders, reached through ``shared.transport``."""
 
     def __init__(self, remote: Remote, ready: str, reports: str) -> None:
@@ -149,39 +149,39 @@ class RemoteSlot:
         self._ready = ready
         self._reports = reports
 
-    async def pending(self, name: str) -> bool:
+    async def is_pending(self, name: str) -> bool:
         """Whether the file exists on the remote."""
         async with self._session() as session:
             return await session.find(self._ready, name) is not None
 
-    async def place(self, name: str, content: bytes) -> None:
+    async def deliver(self, name: str, content: bytes) -> None:
         """Upload under a hidden name, verify the size, then rename."""
         async with self._session() as session:
             if await session.find(self._ready, name) is not None:
-                raise _busy(name)
+                raise _busy_error(name)
             await self._put(session, name, content)
             if await session.find(self._ready, name) is not None:
-                raise _busy(name)
-            await session.rename(self._ready, _part(name), name)
+                raise _busy_error(name)
+            await session.rename(self._ready, _staging_name(name), name)
 
     async def stage(self, name: str, content: bytes) -> None:
         """Upload under a hidden name and verify the size."""
         async with self._session() as session:
             await self._put(session, name, content)
 
-    async def reveal(self, name: str) -> bool:
+    async def publish(self, name: str) -> bool:
         """Rename."""
         async with self._session() as session:
-            if await session.find(self._ready, _part(name)) is None:
+            if await session.find(self._ready, _staging_name(name)) is None:
                 return False
-            await session.rename(self._ready, _part(name), name)
+            await session.rename(self._ready, _staging_name(name), name)
             return True
 
-    async def report(self, pattern: str) -> bytes | None:
+    async def read_report(self, pattern: str) -> bytes | None:
         """Fetch the newest."""
         async with self._session() as session:
-            found = await session.entries(self._reports, lambda name: _is_report(name, pattern))
-            newest = max(found, key=lambda entry: (entry.mtime_ns, entry.name), default=None)
+            matches = await session.entries(self._reports, lambda name: _is_report(name, pattern))
+            newest = max(matches, key=lambda entry: (entry.mtime_ns, entry.name), default=None)
             if newest is None:
                 return None
             content = bytearray()
@@ -190,14 +190,14 @@ class RemoteSlot:
                 raise LmsUnavailableError("the HR Import log did not come whole")
             return bytes(content)
 
-    async def waiting(self, pattern: str) -> frozenset[str]:
+    async def list_pending(self, pattern: str) -> frozenset[str]:
         """List the matching files on the remote."""
         async with self._session() as session:
-            found = await session.entries(self._ready, lambda name: fnmatch(name, pattern))
-            return frozenset(entry.name for entry in found)
+            matches = await session.entries(self._ready, lambda name: fnmatch(name, pattern))
+            return frozenset(entry.name for entry in matches)
 
     async def _put(self, session: Session, name: str, content: bytes) -> None:
-        part = _part(name)
+        part = _staging_name(name)
         with tempfile.TemporaryDirectory() as folder:
             path = Path(folder) / "file"
             await asyncio.to_thread(path.write_bytes, content)
@@ -221,22 +221,22 @@ class RemoteSlot:
             raise LmsMisconfiguredError(error.sentence) from None
 
 
-def make_slot(connection: Connection, ready: Path, reports: Path) -> FileSlot:
+def create_drop_folder(connection: Connection, ready: Path, reports: Path) -> DropFolder:
     """Return a trust's drop folder: remote if it has a connection, otherwise local.
 
     Raises ConfigurationError when a secret file of the connection cannot be used.
     """
     if connection.remote:
-        return RemoteSlot(LaterRemote(connection), connection.deliver_to, connection.collect_from)
-    return FolderSlot(ready, reports)
+        return RemoteDropFolder(LazyRemote(connection), connection.deliver_to, connection.collect_from)
+    return LocalDropFolder(ready, reports)
 
 
-def _part(name: str) -> str:
+def _staging_name(name: str) -> str:
     return f".{name}.part"
 
 
 def _is_report(name: str, pattern: str) -> bool:
-    return fnmatch(name, pattern) and not is_passed_over(name)
+    return fnmatch(name, pattern) and not is_ignored_name(name)
 
 
 def _link(part: Path, path: Path) -> None:
@@ -251,5 +251,5 @@ def _link(part: Path, path: Path) -> None:
         part.rename(path)
 
 
-def _busy(name: str) -> LmsBusyError:
+def _busy_error(name: str) -> LmsBusyError:
     return LmsBusyError(f"'{name}' still waits to be imported; another would overwrite it")

@@ -11,22 +11,22 @@ from typing import Any, Final, Literal, Protocol
 import httpx2
 
 from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
-from shared.lms.products.totara.client import LostReplyError, TotaraCall
-from shared.lms.products.totara.responses import fields, lacks
+from shared.lms.products.totara.client import LostReplyError, TotaraClient
+from shared.lms.products.totara.responses import format_selection, has_missing_fields
 from shared.lms.products.totara.settings import TotaraSiteSettings
-from shared.lms.web_services.client import MoodleCall
+from shared.lms.web_services.client import MoodleClient
 
-PROTOCOL: Final = 1
+MIN_PROTOCOL_VERSION: Final = 1
 """The oldest plugin protocol version that this bridge supports."""
 
-MOST_ROWS: Final = 500
+MAX_ROWS_PER_CALL: Final = 500
 """Rows in one call."""
 
 MAX_FORM_VARIABLES: Final = 50
 """Ample: a call over REST sends its whole input as one JSON variable."""
 
 NAME: Final = "local_esrbridge"
-Answer = Mapping[str, Any]
+PluginResponse = Mapping[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,8 +34,8 @@ class Operation:
     """A plugin operation: its input type's name (empty if none) and the fields to select."""
 
     kind: Literal["query", "mutation"]
-    given: str
-    wanted: Mapping[str, Any]
+    input_type: str
+    selection: Mapping[str, Any]
 
 
 def _fields(*names: str) -> Mapping[str, Any]:
@@ -79,10 +79,10 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
 }  # fmt: skip
 
 
-class Plugin(Protocol):
+class PluginClient(Protocol):
     """The plugin of one site."""
 
-    async def ask(self, operation: str, given: Mapping[str, Any] | None = None) -> Answer:
+    async def request(self, operation: str, params: Mapping[str, Any] | None = None) -> PluginResponse:
         """Run an operation and return its response.
 
         Raises LmsBusyError if it should be retried later, LmsUnavailableError if nothing was done, LostReplyError if
@@ -95,63 +95,63 @@ class Plugin(Protocol):
         ...
 
 
-def plugin_of(
+def create_plugin_client(
     settings: TotaraSiteSettings, secret: Callable[[], str], transport: httpx2.AsyncBaseTransport | None
-) -> Plugin:
+) -> PluginClient:
     """Create the plugin client that the settings select. ``secret`` reads the API client's secret or the token."""
     if settings.graphql.client_id:
-        return PluginByGraphql(TotaraCall(settings, secret, transport))
+        return GraphqlPluginClient(TotaraClient(settings, secret, transport))
     timeout = settings.timeout_seconds
-    return PluginByRest(
-        MoodleCall(settings.url, secret, timeout=timeout, variables=MAX_FORM_VARIABLES, transport=transport)
+    return RestPluginClient(
+        MoodleClient(settings.url, secret, timeout=timeout, variables=MAX_FORM_VARIABLES, transport=transport)
     )
 
 
-class PluginByGraphql:
+class GraphqlPluginClient:
     """Calls the plugin through the external GraphQL API."""
 
-    def __init__(self, call: TotaraCall) -> None:
+    def __init__(self, call: TotaraClient) -> None:
         self._call = call
 
     async def close(self) -> None:
         """Close connections."""
         await self._call.close()
 
-    async def ask(self, operation: str, given: Mapping[str, Any] | None = None) -> Answer:
+    async def request(self, operation: str, params: Mapping[str, Any] | None = None) -> PluginResponse:
         """Run an operation."""
-        reply = await self._call.ask(_document(operation, given or {}))
+        reply = await self._call.request(_build_document(operation, params or {}))
         if reply.data is not None:
-            return _whole(operation, reply.data.get(f"{NAME}_{operation}"))
+            return _require_complete(operation, reply.data.get(f"{NAME}_{operation}"))
         if reply.code == "busy":
             raise LmsBusyError("the plugin is at work for somebody else")
         if reply.code == "right-missing":
-            raise _refused()
+            raise _permission_error()
         if reply.code == "schema-differs":
-            raise _missing()
+            raise _plugin_missing_error()
         raise LostReplyError(f"the plugin failed ({reply.code})")
 
 
-class PluginByRest:
+class RestPluginClient:
     """Calls the plugin through REST web services."""
 
-    def __init__(self, call: MoodleCall) -> None:
+    def __init__(self, call: MoodleClient) -> None:
         self._call = call
 
     async def close(self) -> None:
         """Close connections."""
         await self._call.close()
 
-    async def ask(self, operation: str, given: Mapping[str, Any] | None = None) -> Answer:
+    async def request(self, operation: str, params: Mapping[str, Any] | None = None) -> PluginResponse:
         """Run an operation."""
-        said = [("operation", operation), ("input", json.dumps(dict(given or {})))]
-        reply = await self._call.exchange(f"{NAME}_ask", said)
+        form = [("operation", operation), ("input", json.dumps(dict(params or {})))]
+        reply = await self._call.exchange(f"{NAME}_ask", form)
         if reply.verdict == "done":
             try:
-                return _whole(operation, json.loads(reply.value))
+                return _require_complete(operation, json.loads(reply.value))
             except (TypeError, ValueError):
                 raise LostReplyError("what the plugin answered cannot be read") from None
         if reply.finding is not None and reply.finding.code == "function-unknown":
-            raise _missing()
+            raise _plugin_missing_error()
         if reply.finding is not None and reply.verdict == "barred":
             raise LmsMisconfiguredError(reply.finding.sentence, reply.finding.code)
         if reply.verdict == "odd":
@@ -159,36 +159,36 @@ class PluginByRest:
         raise LostReplyError(f"the plugin's answer did not arrive ({reply.verdict})")
 
 
-def _document(operation: str, given: Mapping[str, Any]) -> Mapping[str, Any]:
-    asked = OPERATIONS[operation]
-    name, wanted = f"{NAME}_{operation}", fields(asked.wanted)
-    if not asked.given:
-        return {"query": f"{asked.kind} {{ {name} {{ {wanted} }} }}"}
-    head = f"{asked.kind}($input: {NAME}_{asked.given}!)"
-    return {"query": f"{head} {{ {name}(input: $input) {{ {wanted} }} }}", "variables": {"input": dict(given)}}
+def _build_document(operation: str, params: Mapping[str, Any]) -> Mapping[str, Any]:
+    definition = OPERATIONS[operation]
+    name, selection = f"{NAME}_{operation}", format_selection(definition.selection)
+    if not definition.input_type:
+        return {"query": f"{definition.kind} {{ {name} {{ {selection} }} }}"}
+    head = f"{definition.kind}($input: {NAME}_{definition.input_type}!)"
+    return {"query": f"{head} {{ {name}(input: $input) {{ {selection} }} }}", "variables": {"input": dict(params)}}
 
 
-def _whole(operation: str, answer: object) -> Answer:
+def _require_complete(operation: str, response: object) -> PluginResponse:
     """Check that a response has every requested field. Totara silently omits unknown ones."""
-    if answer is None:
-        raise _missing()
-    if not isinstance(answer, dict):
+    if response is None:
+        raise _plugin_missing_error()
+    if not isinstance(response, dict):
         raise LmsUnavailableError("what answered is not the plugin")
-    if lacks(answer, OPERATIONS[operation].wanted):
+    if has_missing_fields(response, OPERATIONS[operation].selection):
         raise LmsMisconfiguredError(
             "The ESR Bridge plugin in Totara is older than this bridge needs: install the one of this release.",
             "plugin-old",
         )
-    return answer
+    return response
 
 
-def _missing() -> LmsMisconfiguredError:
+def _plugin_missing_error() -> LmsMisconfiguredError:
     return LmsMisconfiguredError(
         "Totara does not have the ESR Bridge plugin: install it (docs/lms-totara.md).", "plugin-missing"
     )
 
 
-def _refused() -> LmsMisconfiguredError:
+def _permission_error() -> LmsMisconfiguredError:
     return LmsMisconfiguredError(
         "The service account's role lacks the capability local/esrbridge:exchange in the system context.",
         "right-missing",

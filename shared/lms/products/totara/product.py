@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from shared.config_types.connections import Connection
-from shared.lms.product import Capability, Driver, Feed, Product, ReadLock, Reads
+from shared.lms.product import Capability, Driver, Feed, Product, ReadLock, FeedContent
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.settings import Routing
 
@@ -46,7 +46,7 @@ class HrImportDriver(Driver[TotaraSiteSettings]):
     async def create_writer(self, context: "WriterContext[TotaraSiteSettings]") -> "Channel":
         from shared.lms.products.totara.writers import create_hr_import_writer
 
-        return await create_hr_import_writer(context, context.records.notebook(self.name))
+        return await create_hr_import_writer(context, context.records.driver_storage(self.name))
 
     def reports_accounts_later(self, settings: TotaraSiteSettings) -> bool:
         return bool(settings.hr_import.log)
@@ -87,7 +87,7 @@ class CompletionUploadDriver(Driver[TotaraSiteSettings]):
     async def create_writer(self, context: "WriterContext[TotaraSiteSettings]") -> "Channel":
         from shared.lms.products.totara.writers import create_upload_writer
 
-        return await create_upload_writer(context, context.records.notebook(self.name))
+        return await create_upload_writer(context, context.records.driver_storage(self.name))
 
     def get_batch_size(self, settings: TotaraSiteSettings) -> int:
         return settings.completion_upload.rows  # full files, so that there are few to upload
@@ -100,7 +100,7 @@ class StatusFeed(Feed[TotaraSiteSettings]):
     """Certification statuses and the list of certifications, from the plugin."""
 
     name = "totara-standings"
-    reads = Reads.STATUSES | Reads.CERTIFICATIONS
+    reads = FeedContent.STATUSES | FeedContent.CERTIFICATIONS
     file_prefix = "api-totara-"
 
     def is_enabled(self, settings: TotaraSiteSettings, routing: Routing) -> bool:

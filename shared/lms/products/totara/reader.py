@@ -6,7 +6,7 @@ import msgspec
 
 from shared.events import ListedCertification
 from shared.lms.contexts import ReaderContext
-from shared.lms.products.totara.plugin_client import plugin_of
+from shared.lms.products.totara.plugin_client import create_plugin_client
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.reader_port import Changes, ReadStatus
 
@@ -22,7 +22,7 @@ class StatusReader:
         self._vpd = context.vpd
         self._store = context.store
         secret = context.open_secret(context.settings.plugin_secret)
-        self._plugin = plugin_of(context.settings, secret, context.transport)
+        self._plugin = create_plugin_client(context.settings, secret, context.transport)
 
     async def read(self) -> bool:
         """Save all changes since the stored cursor, and the list of certifications."""
@@ -30,12 +30,12 @@ class StatusReader:
         statuses: list[ReadStatus] = []
         is_full, has_more = not cursor, True
         while has_more:
-            page = await self._plugin.ask("standings", {"cursor": cursor, "prefix": f"{self._vpd}-"})
+            page = await self._plugin.request("standings", {"cursor": cursor, "prefix": f"{self._vpd}-"})
             if page["restarted"]:
                 is_full, statuses = True, []
             statuses += map(_to_status, page["items"])
             cursor, has_more = page["cursor"], page["more"]
-        listed = (await self._plugin.ask("certifications"))["items"]
+        listed = (await self._plugin.request("certifications"))["items"]
         certifications = msgspec.convert(listed, list[ListedCertification])
         await self._store.save_changes(
             Changes(cursor, statuses=statuses, is_full=is_full, certifications=certifications)

@@ -9,14 +9,14 @@ from shared.errors import LmsUnavailableError
 
 UNKNOWN: Final = "outcome-unknown"
 TOKEN: Final = "token"  # noqa: S105 - a code
-UNTOLD: Final = "untold"
+ERROR_HIDDEN: Final = "untold"
 """The site's error level hides the cause."""
 
 NOT_FOUND: Final = "not-found"
 TOO_COMPLEX: Final = "too-complex"
 
 #: Anchored where Totara's own words stand, as the rest of a text may be anybody's.
-_TEXTS: Final = tuple(
+_ERROR_PATTERNS: Final = tuple(
     (re.compile(pattern, re.IGNORECASE | re.DOTALL), code)
     for pattern, code in (
         (r"^username already exists: ", "username-taken"),
@@ -58,13 +58,13 @@ class Reply:
 
     data: Mapping[str, Any] | None
     code: str = ""
-    traced: bool = False
+    has_trace: bool = False
     """Whether errors include stack traces (error level "developer")."""
 
     @property
-    def undecided(self) -> bool:
+    def is_outcome_unknown(self) -> bool:
         """Whether a document that failed may have been carried out all the same."""
-        return self.code in (UNKNOWN, UNTOLD, TOO_COMPLEX, TOKEN)
+        return self.code in (UNKNOWN, ERROR_HIDDEN, TOO_COMPLEX, TOKEN)
 
 
 LOST: Final = Reply(None, UNKNOWN)
@@ -82,27 +82,27 @@ def read_reply(body: object) -> Reply:
     if errors:
         if not isinstance(errors, list) or not isinstance(errors[0], dict):
             raise LmsUnavailableError("what answered is not Totara's API")
-        return Reply(None, _code(errors[0]), "trace" in errors[0])
+        return Reply(None, _error_code(errors[0]), "trace" in errors[0])
     data = body.get("data")
     if data == []:  # so PHP writes an object that holds nothing
         return Reply({})
     return Reply(data) if isinstance(data, dict) else LOST
 
 
-def _code(error: Mapping[str, Any]) -> str:
+def _error_code(error: Mapping[str, Any]) -> str:
     extensions = error.get("extensions")
     inner = extensions if isinstance(extensions, dict) else {}
     detail = error.get("debugMessage") or inner.get("debugMessage")  # beside the message; elsewhere in other releases
     for text in (detail, error.get("message")):
-        for pattern, code in _TEXTS:
+        for pattern, code in _ERROR_PATTERNS:
             if isinstance(text, str) and pattern.search(text):
                 return code
     if inner.get("category") == "graphql":
         return "schema-differs"
-    return "refused" if detail else UNTOLD
+    return "refused" if detail else ERROR_HIDDEN
 
 
-def lacks(data: object, wanted: Mapping[str, Any]) -> bool:
+def has_missing_fields(data: object, selection: Mapping[str, Any]) -> bool:
     """Whether a requested field is missing. Totara silently omits unknown fields.
 
     ``selection`` maps field names to their nested selections. None and an empty list count as complete.
@@ -110,14 +110,14 @@ def lacks(data: object, wanted: Mapping[str, Any]) -> bool:
     if data is None:
         return False
     if isinstance(data, list):
-        return any(lacks(one, wanted) for one in data)
-    if not wanted:
+        return any(has_missing_fields(item, selection) for item in data)
+    if not selection:
         return False
     return not isinstance(data, dict) or any(
-        name not in data or lacks(data[name], inner) for name, inner in wanted.items()
+        name not in data or has_missing_fields(data[name], inner) for name, inner in selection.items()
     )
 
 
-def fields(wanted: Mapping[str, Any]) -> str:
+def format_selection(selection: Mapping[str, Any]) -> str:
     """Return fields as a GraphQL selection."""
-    return " ".join(f"{name} {{ {fields(inner)} }}" if inner else name for name, inner in wanted.items())
+    return " ".join(f"{name} {{ {format_selection(inner)} }}" if inner else name for name, inner in selection.items())

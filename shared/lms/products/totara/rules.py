@@ -22,34 +22,34 @@ _UNCLEAN: Final = re.compile(r"[\x00-\x1f\x7f<>]")
 
 _AUTH: Final = re.compile(r"[a-z][a-z0-9_]*")
 
-TEXT_LIMIT: Final = 255
+MAX_TEXT_LENGTH: Final = 255
 
 
-def tidy_account(account: Account) -> Account:
+def normalise_account(account: Account) -> Account:
     """Normalise an account's text as Totara stores it: stripped and in NFC."""
     return replace(
         account,
-        first_name=_tidy(account.first_name),
-        last_name=_tidy(account.last_name),
-        middle_names=_tidy(account.middle_names),
+        first_name=_normalise_text(account.first_name),
+        last_name=_normalise_text(account.last_name),
+        middle_names=_normalise_text(account.middle_names),
         email=account.email.strip(),
-        fields=tuple(replace(one, value=_tidy(one.value)) for one in account.fields),
+        fields=tuple(replace(profile_field, value=_normalise_text(profile_field.value)) for profile_field in account.fields),
     )
 
 
-def tidy_job(job: JobAssignment) -> JobAssignment:
+def normalise_job(job: JobAssignment) -> JobAssignment:
     """Return a job assignment with its name as Totara keeps it."""
-    return replace(job, full_name=_tidy(job.full_name))
+    return replace(job, full_name=_normalise_text(job.full_name))
 
 
-def tidy_item(item: HierarchyItem) -> HierarchyItem:
+def normalise_item(item: HierarchyItem) -> HierarchyItem:
     """Return an organisation or a position with its name as Totara keeps it."""
-    return replace(item, full_name=_tidy(item.full_name))
+    return replace(item, full_name=_normalise_text(item.full_name))
 
 
-def account_fault(account: Account) -> str:
+def validate_account(account: Account) -> str:
     """Return the code of an account's first validation error, or an empty string."""
-    for value, limit, needed, missing, unclean in (
+    for value, limit, required, missing, unclean in (
         (account.idnumber, 255, True, "idnumber-invalid", "idnumber-invalid"),
         (account.username, 100, True, "username-invalid", "username-invalid"),
         (account.first_name, 100, True, "name-blank", "name-invalid"),
@@ -58,78 +58,78 @@ def account_fault(account: Account) -> str:
         (account.email, 100, True, "email-invalid", "email-invalid"),
         (account.auth, 20, True, "auth-invalid", "auth-invalid"),
     ):
-        if fault := text_fault(value, limit, needed=needed):
-            return {"missing": missing, "characters": unclean}.get(fault, TOO_LONG)
+        if error := validate_text(value, limit, required=required):
+            return {"missing": missing, "characters": unclean}.get(error, TOO_LONG)
     if not _USERNAME.fullmatch(account.username):
         return "username-invalid"
     if not _EMAIL.fullmatch(account.email):
         return "email-invalid"
     if not _AUTH.fullmatch(account.auth):
         return "auth-invalid"
-    if len({one.name for one in account.fields}) < len(account.fields):
+    if len({profile_field.name for profile_field in account.fields}) < len(account.fields):
         return "field-twice"
-    return next((fault for one in account.fields if (fault := field_fault(one))), "")
+    return next((error for profile_field in account.fields if (error := validate_field(profile_field))), "")
 
 
-def field_fault(field: ProfileField) -> str:
+def validate_field(field: ProfileField) -> str:
     """Return the code of a profile field's validation error, or an empty string. Empty values erase."""
-    if fault := text_fault(field.value, TEXT_LIMIT, needed=False):
-        return TOO_LONG if fault == "too-long" else "value-invalid"
+    if error := validate_text(field.value, MAX_TEXT_LENGTH, required=False):
+        return TOO_LONG if error == "too-long" else "value-invalid"
     if field.value and field.kind == "checkbox" and field.value not in ("0", "1"):
         return "checkbox-invalid"
-    if field.value and field.kind == "date" and not is_day(field.value):
+    if field.value and field.kind == "date" and not is_iso_date(field.value):
         return "date-invalid"
     return ""
 
 
-def job_fault(job: JobAssignment) -> str:
+def validate_job(job: JobAssignment) -> str:
     """Return the code of a job assignment's first validation error, or an empty string."""
     parts = (
         (job.idnumber, 100, "job-missing"),
         (job.account, 255, "account-missing"),
-        (job.full_name, TEXT_LIMIT, "name-blank"),
+        (job.full_name, MAX_TEXT_LENGTH, "name-blank"),
         (job.organisation, 100, ""),
         (job.position, 100, ""),
         (job.manager, 255, ""),
         (job.manager_job, 100, "manager-job-missing" if job.manager else ""),
     )
-    if fault := _first_fault(parts):
-        return fault
-    if any(day and not is_day(day) for day in (job.start, job.end)):
+    if error := _first_error(parts):
+        return error
+    if any(day and not is_iso_date(day) for day in (job.start, job.end)):
         return "date-invalid"
     if job.start and job.end and job.start > job.end:
         return "dates-reversed"
     return "own-manager" if job.manager == job.account else ""
 
 
-def item_fault(item: HierarchyItem) -> str:
+def validate_item(item: HierarchyItem) -> str:
     """Return the code of an organisation's or position's first validation error, or an empty string."""
-    parts = ((item.idnumber, 100, "item-missing"), (item.full_name, TEXT_LIMIT, "name-blank"), (item.parent, 100, ""))
-    return _first_fault(parts) or ("own-parent" if item.parent == item.idnumber else "")
+    parts = ((item.idnumber, 100, "item-missing"), (item.full_name, MAX_TEXT_LENGTH, "name-blank"), (item.parent, 100, ""))
+    return _first_error(parts) or ("own-parent" if item.parent == item.idnumber else "")
 
 
-def text_fault(value: str, limit: int, *, needed: bool) -> str:
+def validate_text(value: str, limit: int, *, required: bool) -> str:
     """Return ``missing``, ``too-long`` or ``characters``, or nothing."""
     if not value.strip():
-        return "missing" if needed or value else ""
+        return "missing" if required or value else ""
     if len(value) > limit:
         return "too-long"
     return "characters" if _UNCLEAN.search(value) or value != value.strip() else ""
 
 
-def _first_fault(parts: tuple[tuple[str, int, str], ...]) -> str:
+def _first_error(parts: tuple[tuple[str, int, str], ...]) -> str:
     """Return the first error among (value, limit, code if missing) tuples. An empty code means optional."""
     for value, limit, missing in parts:
-        if fault := text_fault(value, limit, needed=bool(missing)):
-            return {"missing": missing or "value-invalid", "characters": "value-invalid"}.get(fault, TOO_LONG)
+        if error := validate_text(value, limit, required=bool(missing)):
+            return {"missing": missing or "value-invalid", "characters": "value-invalid"}.get(error, TOO_LONG)
     return ""
 
 
-def _tidy(text: str) -> str:
+def _normalise_text(text: str) -> str:
     return unicodedata.normalize("NFC", text).strip()
 
 
-def is_day(text: str) -> bool:
+def is_iso_date(text: str) -> bool:
     """Whether a text is a day of the calendar as ``YYYY-MM-DD``."""
     try:
         return date.fromisoformat(text).isoformat() == text

@@ -1,14 +1,14 @@
 """Creates the writer of each Totara driver for one trust."""
 
 from shared.lms.contexts import WriterContext
-from shared.lms.driver_state import Storage
+from shared.lms.driver_state import DriverStateStorage
 from shared.lms.products.totara.completion_upload import state as upload_state
 from shared.lms.products.totara.completion_upload.writer import CompletionUpload
-from shared.lms.products.totara.drop_folder import make_slot
+from shared.lms.products.totara.drop_folder import create_drop_folder
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
 from shared.lms.products.totara.hr_import import state as import_state
 from shared.lms.products.totara.hr_import.writer import HrImport
-from shared.lms.products.totara.plugin_client import Plugin, plugin_of
+from shared.lms.products.totara.plugin_client import PluginClient, create_plugin_client
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
 from shared.lms.products.totara.settings import TotaraSiteSettings
 
@@ -31,27 +31,27 @@ def create_plugin_writer(context: Context) -> TotaraPlugin:
     return TotaraPlugin(_create_plugin_client(context), context.settings.time_zone)
 
 
-async def create_hr_import_writer(context: Context, storage: Storage) -> HrImport:
+async def create_hr_import_writer(context: Context, storage: DriverStateStorage) -> HrImport:
     """Return the writer for HR Import, with its stored state."""
     folder, hr_import = context.folder / "hr-import", context.settings.hr_import
     for name in ("ready", "reports"):
         (folder / name).mkdir(parents=True, exist_ok=True)
-    drop_folder = make_slot(hr_import.connection, folder / "ready", folder / "reports")
+    drop_folder = create_drop_folder(hr_import.connection, folder / "ready", folder / "reports")
     # The site's source has the trust's profile fields enabled, so every file needs them, even one of suspensions only.
     columns = (*hr_import.columns, *(f"customfield_{field.to}" for field in context.fields))
     settings = context.settings.model_copy(update={"hr_import": hr_import.model_copy(update={"columns": columns})})
-    state = await import_state.Memory.recall(storage, folder / "memory.json")
-    return HrImport(settings, drop_folder, context.clock, memory=state, held=context.records.held)
+    state = await import_state.ImportState.load(storage, folder / "memory.json")
+    return HrImport(settings, drop_folder, context.clock, state=state, get_account=context.records.get_account)
 
 
-async def create_upload_writer(context: Context, storage: Storage) -> CompletionUpload:
+async def create_upload_writer(context: Context, storage: DriverStateStorage) -> CompletionUpload:
     """Return the writer of completion upload files, with its stored state."""
     folder, settings = context.folder / "completion-upload", context.settings.completion_upload
     (folder / "ready").mkdir(parents=True, exist_ok=True)
-    drop_folder = make_slot(settings.connection, folder / "ready", folder / "ready")
-    state = await upload_state.Memory.recall(storage, folder / "memory.json")
-    return CompletionUpload(settings, context.vpd, drop_folder, context.clock, context.records.held, memory=state)
+    drop_folder = create_drop_folder(settings.connection, folder / "ready", folder / "ready")
+    state = await upload_state.UploadState.load(storage, folder / "memory.json")
+    return CompletionUpload(settings, context.vpd, drop_folder, context.clock, context.records.get_account, state=state)
 
 
-def _create_plugin_client(context: Context) -> Plugin:
-    return plugin_of(context.settings, context.open_secret(context.settings.plugin_secret), context.transport)
+def _create_plugin_client(context: Context) -> PluginClient:
+    return create_plugin_client(context.settings, context.open_secret(context.settings.plugin_secret), context.transport)

@@ -15,7 +15,7 @@ from shared.accounting import Fate
 from shared.clock import FixedClock
 from shared.db.engine import make_engine
 from shared.db.facts import FactStore
-from shared.db.ledger import Ledger
+from shared.db.ledger import OutcomeLedger
 from shared.facts import Fact, Version
 from shared.messaging.message import Message
 from shared.messaging.topology import Topology
@@ -27,7 +27,7 @@ NOW = FixedClock(datetime(2026, 3, 3, 6, tzinfo=UTC))
 FACTS = FactStore("people")
 
 
-LEDGER = Ledger("people")
+LEDGER = OutcomeLedger("people")
 
 
 FILE = "CS_999_CST_CSF_20260302_00000001.DAT"
@@ -66,12 +66,12 @@ async def save(engine: AsyncEngine, *facts: Fact) -> list[Fate]:
 
 async def live(engine: AsyncEngine, vpd: str, owner: str = "7") -> list[Fact]:
     async with engine.connect() as connection:
-        return (await FACTS.live(connection, [(vpd, owner)])).get((vpd, owner), [])
+        return (await FACTS.load_live(connection, [(vpd, owner)])).get((vpd, owner), [])
 
 
 async def counted(engine: AsyncEngine, vpd: str) -> dict[Fate, int]:
     async with engine.connect() as connection:
-        return dict(await LEDGER.count(connection, (vpd, FILE)))
+        return dict(await LEDGER.count_outcomes(connection, (vpd, FILE)))
 
 
 @pytest.fixture

@@ -13,7 +13,7 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from shared.accounting import Fate
-from shared.db.facts import Stored
+from shared.db.facts import StoreResult
 from shared.facts import Deletion, Fact, Version
 from shared.transient import is_transient
 from tests.integration.db.storage.conftest import FACTS, _trusts, fact, live, save
@@ -58,7 +58,7 @@ async def test_what_says_the_same_names_the_line_that_said_it_before(engine: Asy
     await save(engine, fact(vpd, 1, 4, name="a"))
     async with engine.begin() as connection:
         assert await FACTS.save(connection, [fact(vpd, 2, name="a")]) == [
-            Stored(Fate.UNCHANGED, ((vpd, "file 1"), 4)),
+            StoreResult(Fate.UNCHANGED, ((vpd, "file 1"), 4)),
         ]
 
 
@@ -75,7 +75,7 @@ async def test_a_slice_that_is_repeated_may_decide_whose_all_of_its_key_are(engi
     await save(engine, mine, theirs)
     async with engine.begin() as connection:
         again = replace(mine, version=Version("file 2", 2, 1))
-        assert await FACTS.save(connection, [again]) == [Stored(Fate.UNCHANGED)]
+        assert await FACTS.save(connection, [again]) == [StoreResult(Fate.UNCHANGED)]
     assert await live(engine, vpd) == [again]
 
 
@@ -138,9 +138,9 @@ async def test_deletions_tell_whom_they_concern_and_of_no_one_elses_trust(engine
     other = f"{vpd} b"
     await save(engine, fact(vpd, 1), fact(other, 1), fact(vpd, 1, key="8"))
     async with engine.connect() as connection:
-        assert await FACTS.owners(connection, [deletion(vpd, 2)]) == {(vpd, "person", "7"): {(vpd, "7")}}
-        assert await FACTS.owners(connection, [deletion(vpd, 2, key="none")]) == {}
-        assert await FACTS.owners(connection, []) == {}
+        assert await FACTS.find_owners(connection, [deletion(vpd, 2)]) == {(vpd, "person", "7"): {(vpd, "7")}}
+        assert await FACTS.find_owners(connection, [deletion(vpd, 2, key="none")]) == {}
+        assert await FACTS.find_owners(connection, []) == {}
 
 
 async def test_a_trusts_facts_and_deletions_do_not_touch_another_trusts(engine: AsyncEngine, vpd: str) -> None:

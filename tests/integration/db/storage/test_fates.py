@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from shared.accounting import BLOCK, Fate, LineFate
-from shared.db.ledger import Change
+from shared.db.ledger import OutcomeChange
 from tests.integration.db.storage.conftest import FILE, LEDGER, counted
 
 
@@ -17,7 +17,7 @@ async def decide(engine: AsyncEngine, vpd: str, fates: Mapping[int, Fate]) -> li
     return sorted(stands.get((vpd, FILE), []), key=lambda one: one.line)
 
 
-async def adopt(engine: AsyncEngine, vpd: str, *said: LineFate) -> list[Change]:
+async def adopt(engine: AsyncEngine, vpd: str, *said: LineFate) -> list[OutcomeChange]:
     async with engine.begin() as connection:
         return await LEDGER.adopt(connection, [((vpd, FILE), one) for one in said])
 
@@ -28,7 +28,7 @@ async def test_fates_are_kept_across_the_borders_of_blocks(engine: AsyncEngine, 
         LineFate(line, Fate.APPLIED, 1) for line in borders
     ]
     async with engine.connect() as connection:
-        blocks = await LEDGER.blocks(connection, (vpd, FILE))
+        blocks = await LEDGER.list_blocks(connection, (vpd, FILE))
     assert [block.index for block in blocks] == [0, 1, 2, 9]
     assert [one.line for block in blocks for one in block.lines()] == borders
     assert await counted(engine, vpd) == {Fate.APPLIED: 6}
@@ -48,7 +48,7 @@ async def test_a_parked_line_may_be_applied_later_and_a_settled_one_never_change
 
 async def test_who_listens_takes_over_news_only_and_learns_what_they_replace(engine: AsyncEngine, vpd: str) -> None:
     parked, applied = LineFate(5, Fate.PARKED_PERSON_UNKNOWN, 1), LineFate(5, Fate.APPLIED, 2)
-    assert await adopt(engine, vpd, applied) == [Change((vpd, FILE), Fate.PENDING, applied)]
+    assert await adopt(engine, vpd, applied) == [OutcomeChange((vpd, FILE), Fate.PENDING, applied)]
     assert await adopt(engine, vpd, parked) == []
     assert await adopt(engine, vpd, applied) == []
     assert await counted(engine, vpd) == {Fate.APPLIED: 1}
@@ -57,15 +57,15 @@ async def test_who_listens_takes_over_news_only_and_learns_what_they_replace(eng
 async def test_news_of_one_line_in_one_batch_are_told_step_by_step(engine: AsyncEngine, vpd: str) -> None:
     parked, applied = LineFate(5, Fate.PARKED_PERSON_UNKNOWN, 1), LineFate(5, Fate.APPLIED, 2)
     assert await adopt(engine, vpd, parked, applied, parked) == [
-        Change((vpd, FILE), Fate.PENDING, parked),
-        Change((vpd, FILE), Fate.PARKED_PERSON_UNKNOWN, applied),
+        OutcomeChange((vpd, FILE), Fate.PENDING, parked),
+        OutcomeChange((vpd, FILE), Fate.PARKED_PERSON_UNKNOWN, applied),
     ]
 
 
 async def test_a_word_in_the_owners_place_gives_way_to_the_owners(engine: AsyncEngine, vpd: str) -> None:
     spoken_for, own = LineFate(5, Fate.DEAD_LETTERED, 0), LineFate(5, Fate.APPLIED, 1)
     await adopt(engine, vpd, spoken_for)
-    assert await adopt(engine, vpd, own) == [Change((vpd, FILE), Fate.DEAD_LETTERED, own)]
+    assert await adopt(engine, vpd, own) == [OutcomeChange((vpd, FILE), Fate.DEAD_LETTERED, own)]
     assert await adopt(engine, vpd, spoken_for) == []
     assert await counted(engine, vpd) == {Fate.APPLIED: 1}
 

@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from shared.accounting import Fate
-from shared.db.news import news
+from shared.db.news import select_changed_facts
 from shared.facts import Fact
 from shared.records import Batch, Record
 from tests.integration.db.storage.conftest import FACTS, LEDGER, fact
@@ -17,7 +17,7 @@ async def said(engine: AsyncEngine, facts: Sequence[Fact], fate: Fate | None) ->
     batch = Batch(facts=[(Record(None, one.entity, "upsert", {}), one) for one in facts])
     async with engine.begin() as connection:
         stored = await FACTS.save(connection, facts)
-        found = await news(connection, LEDGER, batch, stored)
+        found = await select_changed_facts(connection, LEDGER, batch, stored)
         if fate:
             lines = [((one.vpd, one.version.file), one.version.line, fate) for one in facts]
             await LEDGER.decide(connection, lines)

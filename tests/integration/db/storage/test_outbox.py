@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from shared.db import outbox
 from shared.db.outbox import Outbox
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.errors import BrokerRefusedError, BrokerUnavailableError
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
@@ -46,10 +46,10 @@ async def test_a_message_is_written_with_the_transaction_and_gone_once_published
     async with engine.begin() as connection:
         keys = await box.add(connection, [message(queues, vpd)])
         assert await rows(engine) == 0
-    assert await box.waiting() == await rows(engine) == 1
+    assert await box.count_unpublished() == await rows(engine) == 1
     assert await broker.depth(people(queues)) == 0
     await box.publish(keys, [message(queues, vpd)])
-    assert await box.waiting() == await rows(engine) == 0
+    assert await box.count_unpublished() == await rows(engine) == 0
     assert ids(await drain(broker, people(queues), 1)) == ["id-0"]
 
 
@@ -73,14 +73,14 @@ async def test_messages_of_one_transaction_take_one_row_a_trust(
 async def test_while_the_broker_is_away_rows_stay_and_the_sweeper_publishes_them_later(
     engine: AsyncEngine, vpd: str, broker: RabbitBroker, network: Network, queues: Topology
 ) -> None:
-    work = Work("people", engine, broker, NOW)
+    work = UnitOfWorkFactory("people", engine, broker, NOW)
     await network.cut()
     async with work.unit() as unit:
         unit.messages.append(message(queues, vpd))
     assert await rows(engine) == 1
     with pytest.raises(BrokerUnavailableError):
         await work.outbox.sweep(age=0)
-    assert await work.outbox.waiting() == 1
+    assert await work.outbox.count_unpublished() == 1
     network.mend()
     assert await work.outbox.sweep(age=0) == 1
     assert await rows(engine) == 0
@@ -129,14 +129,14 @@ async def test_two_sweepers_share_the_rows_and_publish_each_once(
 async def test_a_message_without_a_queue_stays_in_the_outbox_and_bars_no_other(
     engine: AsyncEngine, vpd: str, broker: RabbitBroker, queues: Topology
 ) -> None:
-    work = Work("people", engine, broker, NOW)
+    work = UnitOfWorkFactory("people", engine, broker, NOW)
     async with work.unit() as unit:
         unit.messages.append(message(queues, vpd, 1).to("", "a.queue.nobody.declared"))
     async with engine.begin() as connection:
         await work.outbox.add(connection, [message(queues, vpd, 2)])
         await work.outbox.add(connection, [message(queues, vpd, 3)])
     assert await work.outbox.sweep(age=0) == 2
-    assert await work.outbox.waiting() == 1
+    assert await work.outbox.count_unpublished() == 1
     assert {"id-2", "id-3"} == set(ids(await drain(broker, people(queues), await broker.depth(people(queues)))))
 
 
@@ -173,7 +173,7 @@ async def test_a_full_queue_keeps_no_message_for_another_waiting_and_is_asked_ag
 
     with pytest.raises(BrokerRefusedError):
         await all_that_goes()
-    assert await box.waiting() == 6
+    assert await box.count_unpublished() == 6
     tried = broker.tried
     with pytest.raises(BrokerRefusedError):
         await box.sweep(age=0)
@@ -186,10 +186,10 @@ async def test_with_a_broker_that_forgets_rows_stay_until_they_are_forgotten_and
 ) -> None:
     first = MemoryBroker(queues)
     await first.start()
-    work = Work("people", engine, first, NOW)
+    work = UnitOfWorkFactory("people", engine, first, NOW)
     async with work.unit() as unit:
         unit.messages.append(message(queues, vpd))
-    assert await work.outbox.waiting() == 0
+    assert await work.outbox.count_unpublished() == 0
     assert await rows(engine) == 1
     assert ids(await drain(first, people(queues), 1)) == ["id-0"]
 
@@ -198,10 +198,10 @@ async def test_with_a_broker_that_forgets_rows_stay_until_they_are_forgotten_and
     box = Outbox("people", engine, after_a_crash)
     assert await box.sweep(age=0) == 0
     await box.reopen()
-    assert await box.waiting() == 1
+    assert await box.count_unpublished() == 1
     assert await box.sweep(age=0) == 1
     assert ids(await drain(after_a_crash, people(queues), 1)) == ["id-0"]
-    await box.forget()
+    await box.delete_published()
     assert await rows(engine) == 0
     await box.reopen()
     assert await box.sweep(age=0) == 0
@@ -212,11 +212,11 @@ async def test_forgetting_keeps_what_was_not_published(engine: AsyncEngine, vpd:
     memory = MemoryBroker(queues)
     await memory.start()
     memory.down = True
-    work = Work("people", engine, memory, NOW)
+    work = UnitOfWorkFactory("people", engine, memory, NOW)
     async with work.unit() as unit:
         unit.messages.append(message(queues, vpd))
-    await work.outbox.forget()
-    assert await work.outbox.waiting() == 1
+    await work.outbox.delete_published()
+    assert await work.outbox.count_unpublished() == 1
 
 
 @pytest.mark.usefixtures("empty_outbox")
@@ -224,9 +224,9 @@ async def test_it_tells_for_how_long_the_oldest_message_has_waited(
     engine: AsyncEngine, vpd: str, queues: Topology
 ) -> None:
     box = Outbox("people", engine, MemoryBroker(queues))
-    assert await box.age() == 0
+    assert await box.get_oldest_age() == 0
     async with engine.begin() as connection:
         await box.add(connection, [message(queues, vpd)])
         await connection.execute(text("UPDATE people.outbox SET written_at = now() - interval '1 hour'"))
         await box.add(connection, [message(queues, vpd, 1)])
-    assert 3600 <= await box.age() < 3700
+    assert 3600 <= await box.get_oldest_age() < 3700

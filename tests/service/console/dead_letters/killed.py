@@ -8,12 +8,12 @@ from datetime import datetime
 
 import msgspec
 
-from services.console.limits import Limits
-from services.console.runs.planning import Planner
-from services.console.runs.running import Runner
+from services.console.limits import DeadLetterLimits
+from services.console.runs.planning import BulkPlanner
+from services.console.runs.running import BulkRunner
 from shared.clock import LONDON, FixedClock
 from shared.db.engine import make_engine
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 
@@ -35,8 +35,8 @@ class Paper(MemoryBroker):
 async def main(url: str, path: str) -> None:
     broker = Paper(path)
     engine = make_engine(url, name="killed")
-    work = Work("console", engine, broker, FixedClock(datetime(2026, 3, 3, 12, tzinfo=LONDON)))
-    runner = Runner(work, Planner(work, limits=Limits(per_second=1000, in_flight=10_000)))
+    work = UnitOfWorkFactory("console", engine, broker, FixedClock(datetime(2026, 3, 3, 12, tzinfo=LONDON)))
+    runner = BulkRunner(work, BulkPlanner(work, limits=DeadLetterLimits(per_second=1000, in_flight=10_000)))
     print("ready", flush=True)  # noqa: T201
     while True:
         await work.outbox.sweep(age=0)

@@ -13,14 +13,14 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from esrbridge.embedded import as_role
 from services.console import audit, store
-from services.console.dead_letters.actions import Operator
-from services.console.dead_letters.age import Watch
-from services.console.dead_letters.checking import Schemas
+from services.console.dead_letters.actions import DeadLetterCommands
+from services.console.dead_letters.age import AgeMonitor
+from services.console.dead_letters.checking import RecordValidator
 from services.console.dead_letters.search import Search, Selection
 from services.console.handlers import ConsoleHandlers
-from services.console.limits import Limits
-from services.console.runs.planning import Planner
-from services.console.runs.running import Runner
+from services.console.limits import DeadLetterLimits
+from services.console.runs.planning import BulkPlanner
+from services.console.runs.running import BulkRunner
 from services.console.schema import ITEMS, LETTERS
 from shared import outcomes, records
 from shared.accounting import Block, Fate, LineFate, block_of
@@ -28,7 +28,7 @@ from shared.clock import LONDON, FixedClock
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.outbox import Outbox
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.errors import BrokerUnavailableError
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
@@ -154,7 +154,7 @@ def outcome(file: str, fates: Sequence[LineFate]) -> Message:
         type="people.outcomes",
         message_id=f"{file}-{fates}",
         vpd=VPD,
-        body=outcomes.encode(outcomes.Outcomes.of(VPD, file, fates)),
+        body=outcomes.encode_outcomes(outcomes.Outcomes.of(VPD, file, fates)),
         file=file,
     )
 
@@ -163,14 +163,14 @@ def outcome(file: str, fates: Sequence[LineFate]) -> Message:
 class Replica:
     """One process of ``console``."""
 
-    work: Work
+    work: UnitOfWorkFactory
     handlers: ConsoleHandlers
-    planner: Planner
-    runner: Runner
-    schemas: Schemas
+    planner: BulkPlanner
+    runner: BulkRunner
+    schemas: RecordValidator
 
-    def operator(self, who: str = "ann") -> Operator:
-        return Operator(self.work, who, self.schemas)
+    def operator(self, who: str = "ann") -> DeadLetterCommands:
+        return DeadLetterCommands(self.work, who, self.schemas)
 
     def dies(self, moment: str) -> None:
         assert isinstance(self.work.outbox, Mortal)
@@ -186,7 +186,7 @@ class Rig:
     owner: Owner
     clock: FixedClock
     replicas: list[Replica]
-    limits: Limits
+    limits: DeadLetterLimits
     admin: str
     """Where the owner of the database gets in: nobody else can delete what was written down."""
 
@@ -195,7 +195,7 @@ class Rig:
         return self.replicas[0]
 
     @property
-    def planner(self) -> Planner:
+    def planner(self) -> BulkPlanner:
         return self.one.planner
 
     async def letters(self, *names: str, first: int = 2, **more: Any) -> list[str]:
@@ -224,7 +224,7 @@ class Rig:
 
     async def row(self, letter: str) -> store.AnyRow:
         async with self.engine.connect() as connection:
-            found = await store.find(connection, VPD, letter)
+            found = await store.find_letter(connection, VPD, letter)
         assert found is not None
         return found
 
@@ -240,7 +240,7 @@ class Rig:
 
     async def audit(self, **of: Any) -> list[dict[str, Any]]:
         async with self.engine.connect() as connection:
-            return await audit.read(connection, VPD, limit=1000, **of)
+            return await audit.list_actions(connection, VPD, limit=1000, **of)
 
     async def empty(self) -> None:
         async with self.engine.begin() as connection:
@@ -294,20 +294,20 @@ def record(
 
 @asynccontextmanager
 async def rigged(
-    database: str, passwords: Mapping[str, str], *, replicas: int = 1, limits: Limits | None = None
+    database: str, passwords: Mapping[str, str], *, replicas: int = 1, limits: DeadLetterLimits | None = None
 ) -> AsyncIterator[Rig]:
     """Start replicas of ``console`` on a database that is emptied first."""
     config = BridgeConfig.model_validate({"trusts": [{"vpd": VPD}, {"vpd": "992"}]})
     engine = make_engine(as_role(database, "console", passwords["console"]), name="test", pool=4 * replicas + 4)
     post, clock = Post(), FixedClock(NOON)
-    limits = limits or Limits(per_second=1000)
+    limits = limits or DeadLetterLimits(per_second=1000)
     made = []
     for _ in range(replicas):
-        work = Work("console", engine, post, clock)
+        work = UnitOfWorkFactory("console", engine, post, clock)
         work.outbox = Mortal("console", engine, post)
-        schemas = Schemas(config)
-        planner = Planner(work, schemas, limits)
-        made.append(Replica(work, ConsoleHandlers(work, schemas), planner, Runner(work, planner), schemas))
+        schemas = RecordValidator(config)
+        planner = BulkPlanner(work, schemas, limits)
+        made.append(Replica(work, ConsoleHandlers(work, schemas), planner, BulkRunner(work, planner), schemas))
     rig = Rig(engine, post, Owner(post), clock, made, limits, database)
     try:
         await rig.empty()
@@ -316,5 +316,5 @@ async def rigged(
         await engine.dispose()
 
 
-def watch_of(rig: Rig) -> Watch:
-    return Watch(rig.one.work, [VPD], rig.limits)
+def watch_of(rig: Rig) -> AgeMonitor:
+    return AgeMonitor(rig.one.work, [VPD], rig.limits)

@@ -5,16 +5,16 @@ from datetime import timedelta
 
 from services.console import attention
 from services.console.dead_letters.search import Search, Selection
-from shared.attention.matters import What
+from shared.attention.matters import IssueKind
 from shared.config import TrustConfig
 from tests.service.console.dead_letters.rig import NOON, OPEN, VPD, Rig, rigged
 
 
-async def told(rig: Rig) -> set[tuple[What, int, str]]:
+async def told(rig: Rig) -> set[tuple[IssueKind, int, str]]:
     async with rig.engine.connect() as connection:
-        found = await attention.matters(connection, [TrustConfig(vpd=VPD), TrustConfig(vpd="992")], rig.clock.now())
+        found = await attention.list_issues(connection, [TrustConfig(vpd=VPD), TrustConfig(vpd="992")], rig.clock.now())
     assert {one.vpd for one in found} == {VPD}
-    assert [one.since for one in found if one.what is What.DEAD_LETTERS] == [NOON]
+    assert [one.since for one in found if one.what is IssueKind.DEAD_LETTERS] == [NOON]
     return {(one.what, one.number, one.code) for one in found}
 
 
@@ -25,7 +25,7 @@ async def test_open_letters_need_somebody_unless_they_are_held_on_purpose_and_so
         letters = await rig.letters(*["A!"] * 11)
         held = Selection(ids=tuple(letters[:4]), search=Search())
         await rig.one.operator().hold(VPD, held, NOON + timedelta(hours=1), "the trust looks for the value")
-        assert await told(rig) == {(What.DEAD_LETTERS, 7, "")}
+        assert await told(rig) == {(IssueKind.DEAD_LETTERS, 7, "")}
         rig.clock.set(NOON + timedelta(hours=2))
         await rig.planner.plan(VPD, "discard", OPEN, "ann", "an old test file")
-        assert {(what, number) for what, number, _ in await told(rig)} == {(What.DEAD_LETTERS, 11), (What.REPLAYS, 1)}
+        assert {(what, number) for what, number, _ in await told(rig)} == {(IssueKind.DEAD_LETTERS, 11), (IssueKind.REPLAYS, 1)}

@@ -14,15 +14,15 @@ from sandbox.lms.site import SandboxLms
 from services.console.dead_letters.search import Selection
 from services.console.domain import DeadLetterError
 from services.console.handlers import ConsoleHandlers
-from services.console.limits import Limits
-from services.console.runs.planning import Pace
-from services.outbound.lms.circuit import LONGEST_WAIT
+from services.console.limits import DeadLetterLimits
+from services.console.runs.planning import RunOptions
+from services.outbound.lms.circuit import MAX_BACKOFF_SECONDS
 from services.people.handlers import PeopleHandlers
 from shared import events
 from shared.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.consumer import Consumer
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.topology import QUEUES
@@ -37,7 +37,7 @@ ROOT = Path(__file__).parents[4]
 
 @pytest.fixture
 async def rig(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[Rig]:
-    async with rigged(module_database, passwords, limits=Limits(per_second=1000, replays_alone=100)) as made:
+    async with rigged(module_database, passwords, limits=DeadLetterLimits(per_second=1000, replays_alone=100)) as made:
         yield made
 
 
@@ -77,10 +77,10 @@ async def test_incident_1_what_somebody_holds_on_purpose_raises_no_alarm(rig: Ri
     await rig.one.operator().hold(VPD, Selection(ids=tuple(letters)), NOON + timedelta(days=9), "the ward will ring")
     rig.clock.set(NOON + timedelta(days=3))
     async with rig.engine.connect() as connection:
-        assert (await watch_of(rig).alarm(connection, VPD))["alarm"] is False
+        assert (await watch_of(rig).get_alarm(connection, VPD))["alarm"] is False
     rig.clock.set(NOON + timedelta(days=10))
     async with rig.engine.connect() as connection:
-        assert (await watch_of(rig).alarm(connection, VPD))["alarm"] is True
+        assert (await watch_of(rig).get_alarm(connection, VPD))["alarm"] is True
 
 
 def test_incident_1_the_alert_is_written_for_the_metric_there_is() -> None:
@@ -92,10 +92,10 @@ async def test_incident_2_a_replay_into_a_neighbour_that_is_too_slow_waits_and_m
     module_database: str, passwords: Mapping[str, str]
 ) -> None:
     """A neighbour at 100 % CPU turned thousands of records into dead letters, and those resubmitted into new ones."""
-    async with rigged(module_database, passwords, limits=Limits(per_second=1000, in_flight=50)) as rig:
+    async with rigged(module_database, passwords, limits=DeadLetterLimits(per_second=1000, in_flight=50)) as rig:
         letters = await rig.letters(*["A!"] * 300)
         rig.owner.refuses = lambda fields: ""
-        plan = await rig.planner.plan(VPD, "replay", OPEN, "ann", "mended", Pace(canary=1))
+        plan = await rig.planner.plan(VPD, "replay", OPEN, "ann", "mended", RunOptions(canary=1))
         await rig.planner.start(VPD, plan["operation"], "ann", "go")
         most = 0
         while (await rig.planner.show(VPD, plan["operation"]))["state"] == "running":
@@ -120,11 +120,11 @@ async def test_incident_2_a_neighbour_that_cannot_keep_up_for_an_hour_is_asked_s
     def out(lms: SandboxLms) -> bool:
         nonlocal asked
         asked += 1
-        return lms._out
+        return lms._unavailable
 
-    monkeypatch.setattr(SandboxLms, "is_out", property(out))
+    monkeypatch.setattr(SandboxLms, "is_unavailable", property(out))
     async with outbound_bench(database, passwords, tmp_path) as outbound:
-        outbound.lms.outage(True)
+        outbound.lms.set_outage(True)
         await outbound.tell(*(somebody(str(9_000_000 + number)) for number in range(589)))
         while passed < 3_600:
             await outbound.settle()
@@ -132,13 +132,13 @@ async def test_incident_2_a_neighbour_that_cannot_keep_up_for_an_hour_is_asked_s
             await outbound.wait(10)
             passed += 10
         assert asked < 30  # the circuit is open: it looks once in five minutes, and nothing else
-        outbound.lms.outage(False)
+        outbound.lms.set_outage(False)
         outbound.lms.limit_per_minute(1)
-        await outbound.wait(LONGEST_WAIT)
+        await outbound.wait(MAX_BACKOFF_SECONDS)
         await outbound.settle()
         assert VPD_OF_THE_LMS in outbound.reconciler.waiting
         outbound.lms.limit_per_minute(None)
-        await outbound.wait(LONGEST_WAIT)
+        await outbound.wait(MAX_BACKOFF_SECONDS)
         await outbound.settle()
         assert outbound.reconciler.waiting == {}
         assert len(outbound.lms.accounts()) == 589
@@ -156,9 +156,9 @@ async def test_incidents_4_and_15_records_that_come_while_the_database_is_away_b
     await broker.start()
     async with Network(as_role(database, "people", passwords["people"])) as network:
         engine = make_engine(network.url, name="test")
-        work = Work("people", engine, broker, FixedClock(NOON))
+        work = UnitOfWorkFactory("people", engine, broker, FixedClock(NOON))
         people = PeopleHandlers(work, config)
-        consumer = Consumer(broker, QUEUE, people.on_records, work.give_up, batch=10)
+        consumer = Consumer(broker, QUEUE, people.on_records, work.dead_letter, batch=10)
         running = asyncio.create_task(consumer.run())
         await network.cut()
         await broker.publish([record(line, "Sample") for line in range(2, 42)])
@@ -184,8 +184,8 @@ async def test_incident_14_letters_that_come_while_the_console_has_no_database_w
         letters = rig.post.take(f"{QUEUE}.dead-letters")
         async with Network(as_role(database, "console", passwords["console"])) as network:
             engine = make_engine(network.url, name="test")
-            console = ConsoleHandlers(Work("console", engine, broker, rig.clock))
-            consumer = Consumer(broker, f"{QUEUE}.dead-letters", console.on_dead_letters, console.give_up)
+            console = ConsoleHandlers(UnitOfWorkFactory("console", engine, broker, rig.clock))
+            consumer = Consumer(broker, f"{QUEUE}.dead-letters", console.on_dead_letters, console.fail_unstorable)
             running = asyncio.create_task(consumer.run())
             await network.cut()
             await broker.publish(letters)

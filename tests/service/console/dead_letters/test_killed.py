@@ -10,7 +10,7 @@ from pathlib import Path
 import msgspec
 
 from esrbridge.embedded import as_role
-from services.console.runs.planning import Pace
+from services.console.runs.planning import RunOptions
 from shared.messaging.message import Message
 from tests.service.console.dead_letters.rig import FILE, OPEN, VPD, Rig, rigged
 
@@ -27,7 +27,7 @@ async def test_a_run_whose_process_is_killed_again_and_again_ends_as_if_it_had_n
     async with rigged(database, passwords) as rig:
         letters = await rig.letters(*["A!"] * LETTERS)
         rig.owner.refuses = lambda fields: ""
-        plan = await rig.planner.plan(VPD, "replay", OPEN, "ann", "mended", Pace(canary=5, per_second=30))
+        plan = await rig.planner.plan(VPD, "replay", OPEN, "ann", "mended", RunOptions(canary=5, per_second=30))
         number, read, kills = plan["operation"], 0, 0
         await rig.planner.start(VPD, number, "ann", "go")
         async with asyncio.timeout(300):

@@ -10,12 +10,12 @@ from sqlalchemy import text
 from sqlalchemy.exc import DBAPIError
 
 from services.console import audit, store
-from services.console.audit import Deed
+from services.console.audit import DeadLetterAction
 from services.console.dead_letters import actions
-from services.console.dead_letters.grouping import groups
-from services.console.dead_letters.keeping import keep
-from services.console.dead_letters.search import Search, Selection, page
-from services.console.dead_letters.showing import history
+from services.console.dead_letters.grouping import list_groups_by_cause
+from services.console.dead_letters.keeping import store_letters
+from services.console.dead_letters.search import Search, Selection, list_page
+from services.console.dead_letters.showing import to_edit_history
 from services.console.domain import DeadLetterError
 from shared.accounting import Fate, LineFate
 from shared.esr.faults import RecordCode
@@ -44,7 +44,7 @@ def fields(message: Message) -> dict[str, str]:
 async def test_a_letter_tells_what_whose_where_why_and_how_often_and_its_staff_number_is_not_in_it(rig: Rig) -> None:
     [letter] = await rig.letters("Samp!e", person_id="9000123")
     row = await rig.row(letter)
-    shown = actions.summary(row)
+    shown = actions.to_summary(row)
     assert (shown["file"], shown["line"], shown["type"], shown["queue"]) == (FILE, 2, "person.upsert", QUEUE)
     assert shown["meaning"] == RecordCode.R103.meaning
     assert shown["advice"] == RecordCode.R103.advice
@@ -59,14 +59,14 @@ async def test_letters_of_a_batch_are_kept_as_if_they_had_come_one_by_one_also_o
 ) -> None:
     batch = [msgspec.structs.replace(record(line, "A!"), code="R103", queue=QUEUE) for line in range(2, 40)]
     async with rig.engine.begin() as connection:
-        assert await keep(connection, batch, NOON) == []
+        assert await store_letters(connection, batch, NOON) == []
         await connection.execute(text("UPDATE console.dead_letters SET state = 'replayed', replay = 1 WHERE line < 5"))
         late, failed = batch[0], msgspec.structs.replace(batch[1], replay=1, code="R101")
         # The same letter again: an old word that came late, and in one batch a failure before the replay and after it.
         once_more = msgspec.structs.replace(batch[1], reason="the first failure")
-        assert await keep(connection, [once_more, late, failed], NOON) == [(VPD, batch[1].message_id)]
+        assert await store_letters(connection, [once_more, late, failed], NOON) == [(VPD, batch[1].message_id)]
         twice = [msgspec.structs.replace(batch[2], replay=1, code=code) for code in ("R902", "R101")]
-        assert await keep(connection, twice, NOON) == [(VPD, batch[2].message_id)]
+        assert await store_letters(connection, twice, NOON) == [(VPD, batch[2].message_id)]
     rows = {row.line: row for row in [await rig.row(one.message_id) for one in batch]}
     assert (rows[2].state, rows[2].failures) == ("replayed", 1)
     assert (rows[3].state, rows[3].failures, rows[3].code) == ("open", 2, "R101")
@@ -79,14 +79,14 @@ async def test_an_event_that_two_services_gave_up_is_kept_replayed_and_failed_fo
     event = Message(exchange="", type="people.EmployeeHired", message_id="e1", vpd=VPD, body=b"{}", code="UNEXPECTED")
     one, other = (msgspec.structs.replace(event, queue=queue) for queue in ("outbound.events", "competency.events"))
     async with rig.engine.begin() as connection:
-        await keep(connection, [one, other, msgspec.structs.replace(other)], NOON)
+        await store_letters(connection, [one, other, msgspec.structs.replace(other)], NOON)
     second = derived_id("e1", other.queue)
     assert await rig.states() == {"e1": "open", second: "open"}
     for letter in await rig.states():
         await rig.one.operator().replay(VPD, letter, "mended")
     assert [len(rig.post.take(queue)) for queue in (one.queue, other.queue)] == [1, 1]
     async with rig.engine.begin() as connection:
-        await keep(connection, [msgspec.structs.replace(other, replay=1)], NOON)
+        await store_letters(connection, [msgspec.structs.replace(other, replay=1)], NOON)
     assert await rig.states() == {"e1": "replayed", second: "open"}
 
 
@@ -94,17 +94,17 @@ async def test_a_letter_is_found_by_its_staff_number_with_or_without_the_trust_b
     letters = await rig.letters("A!", "B!", "C!")
     async with rig.engine.connect() as connection:
         for number in ("9000003", " 9000003 ", "991-9000003", "E3", "e3"):
-            found = await page(connection, VPD, Search(staff=number), NOON)
+            found = await list_page(connection, VPD, Search(staff=number), NOON)
             assert [one.id for one in found] == [letters[1]]
-        assert await page(connection, VPD, Search(staff="900000"), NOON) == []
-        assert await page(connection, "992", Search(staff="9000003"), NOON) == []
+        assert await list_page(connection, VPD, Search(staff="900000"), NOON) == []
+        assert await list_page(connection, "992", Search(staff="9000003"), NOON) == []
 
 
 async def test_the_same_number_has_another_hash_in_another_trust(rig: Rig) -> None:
     mine, theirs = record(2, "A"), msgspec.structs.replace(record(2, "A"), vpd="992")
     async with rig.engine.begin() as connection:
         for one in (mine, theirs):
-            await keep(connection, [msgspec.structs.replace(one, code="R103", queue=QUEUE)], NOON)
+            await store_letters(connection, [msgspec.structs.replace(one, code="R103", queue=QUEUE)], NOON)
         rows = (await connection.execute(text("SELECT staff FROM console.dead_letters"))).scalars().all()
     assert not set(rows[0]) & set(rows[1])
 
@@ -114,9 +114,9 @@ async def test_letters_are_grouped_by_cause_and_not_by_the_text_of_their_reason(
     odd = msgspec.structs.replace(record(9, "C"), code="R103", queue=QUEUE, reason="another text", message_id="odd")
     other = msgspec.structs.replace(record(10, "D"), code="R101", queue=QUEUE, message_id="other")
     async with rig.engine.begin() as connection:
-        await keep(connection, [odd], NOON)
-        await keep(connection, [other], NOON)
-        found = await groups(connection, VPD)
+        await store_letters(connection, [odd], NOON)
+        await store_letters(connection, [other], NOON)
+        found = await list_groups_by_cause(connection, VPD)
     assert [(one["cause"], one["letters"]) for one in found] == [
         (f"R103:{QUEUE}:person.upsert", 3),
         (f"R101:{QUEUE}:person.upsert", 1),
@@ -128,18 +128,18 @@ async def test_pages_by_keyset_bring_each_letter_once(rig: Rig) -> None:
     letters = await rig.letters(*["A!"] * 7)
     async with rig.engine.connect() as connection:
         seen: list[str] = []
-        while rows := await page(connection, VPD, Search(), NOON, after=seen[-1] if seen else "", limit=3):
+        while rows := await list_page(connection, VPD, Search(), NOON, after=seen[-1] if seen else "", limit=3):
             seen += [row.id for row in rows]
         assert seen == letters
         with pytest.raises(DeadLetterError, match="has no dead letter nowhere"):
-            await page(connection, VPD, Search(), NOON, after="nowhere")
+            await list_page(connection, VPD, Search(), NOON, after="nowhere")
 
 
 async def test_a_letter_that_an_earlier_release_stored_is_described_later(rig: Rig) -> None:
     [letter] = await rig.letters("A!")
     async with rig.engine.begin() as connection:
         await connection.execute(text("UPDATE console.dead_letters SET cause = '', staff = '{}', subject = ''"))
-    assert (await rig.one.handlers.describe(), await rig.one.handlers.describe()) == (1, 0)
+    assert (await rig.one.handlers.backfill(), await rig.one.handlers.backfill()) == (1, 0)
     row = await rig.row(letter)
     assert (row.cause, len(row.staff), bool(row.subject)) == (f"R103:{QUEUE}:person.upsert", 2, True)
 
@@ -169,8 +169,8 @@ async def test_a_second_edit_counts_and_both_are_kept_with_the_original(rig: Rig
     assert fields(rig.post.sent()[-1])["last_name"] == "C"
     row = await rig.row(letter)
     async with rig.engine.connect() as connection:
-        edits = await store.edits(connection, VPD, letter)
-    shown = history(row, edits, reveal=True)
+        edits = await store.list_edits(connection, VPD, letter)
+    shown = to_edit_history(row, edits, reveal=True)
     assert [(one["who"], one["why"], one["changes"]) for one in shown] == [
         ("ann", "first try", [{"column": "last_name", "before": "A!", "after": "B!"}]),
         (
@@ -182,8 +182,8 @@ async def test_a_second_edit_counts_and_both_are_kept_with_the_original(rig: Rig
             ],
         ),
     ]
-    assert fields(store.original_of(row))["last_name"] == "A!"
-    masked = history(row, edits, reveal=False)
+    assert fields(store.decode_original(row))["last_name"] == "A!"
+    masked = to_edit_history(row, edits, reveal=False)
     assert "A!" not in str(masked)
 
 
@@ -306,7 +306,7 @@ async def test_all_that_match_are_assigned_linked_and_noted_and_each_has_it_in_i
         ("note", "asked the ward", {}),
     ]
     async with rig.engine.connect() as connection:
-        mine = await page(connection, VPD, Search(assignee="bob", ticket="INC-77"), NOON)
+        mine = await list_page(connection, VPD, Search(assignee="bob", ticket="INC-77"), NOON)
     assert [one.id for one in mine] == letters[:2]
     with pytest.raises(DeadLetterError, match="has no such dead letter"):
         await operator.assign(VPD, Selection(search=Search(code="R999")), "bob", "none")
@@ -391,8 +391,8 @@ async def test_a_process_that_dies_with_a_replay_in_its_hands_sends_it_wholly_or
 
 
 async def test_deeds_that_are_written_together_stand_in_the_audit_in_the_order_they_were_done(rig: Rig) -> None:
-    deeds = [(f"L{number}", Deed("sam", "note", "seen")) for number in (3, 1, 2)]
+    deeds = [(f"L{number}", DeadLetterAction("sam", "note", "seen")) for number in (3, 1, 2)]
     async with rig.one.work.engine.begin() as connection:
-        await audit.write(connection, VPD, NOON, deeds)
-        told = await audit.read(connection, VPD)
+        await audit.record_actions(connection, VPD, NOON, deeds)
+        told = await audit.list_actions(connection, VPD)
     assert [one["letter"] for one in told] == ["L3", "L1", "L2"]

@@ -11,14 +11,14 @@ from alembic import command
 from sqlalchemy import Connection, insert, select, text
 
 from services.console import store
-from services.console.dead_letters.grouping import COUNTED, by_code
-from services.console.dead_letters.search import Search, Selection, page
+from services.console.dead_letters.grouping import MAX_COUNTED, count_open_by_code
+from services.console.dead_letters.search import Search, Selection, list_page
 from services.console.domain import STATES
 from services.console.runs import operations
 from services.console.schema import ITEMS, LETTERS
-from services.console.web.night import letters as told_tonight
+from services.console.web.night import summarise_dead_letters as told_tonight
 from shared.db.engine import make_engine
-from shared.db.migrate import config_for
+from shared.db.migrate import build_alembic_config
 from tests.service.console.dead_letters.rig import NOON, VPD, Rig, rigged
 
 DICE: Final = random.Random(8)
@@ -68,7 +68,7 @@ def letter(number: int, vpd: str = VPD) -> dict[str, Any]:
         "first_at": at,
         "last_at": at,
         "message": b"",
-        "cause": store.cause_of(code, queue, type_),
+        "cause": store.make_cause(code, queue, type_),
         "assignee": DICE.choice(("", "ann", "bob")),
         "ticket": DICE.choice(("", "INC-1")),
         "hold_until": DICE.choice((None, NOON - timedelta(hours=1), NOON + timedelta(hours=1))),
@@ -117,7 +117,7 @@ async def test_every_search_brings_in_pages_what_passes_its_filters_once_and_in_
         for search in searches():
             wanted = sorted((one for one in mine if matches(one, search)), key=lambda one: in_order(one, search))
             seen: list[str] = []
-            while rows := await page(connection, VPD, search, NOON, after=seen[-1] if seen else "", limit=9):
+            while rows := await list_page(connection, VPD, search, NOON, after=seen[-1] if seen else "", limit=9):
                 seen += [row.id for row in rows]
             assert seen == [one["id"] for one in wanted], search
             found_some += bool(seen)
@@ -136,7 +136,7 @@ async def test_a_plan_takes_what_a_search_by_kind_in_any_state_brings_and_says_w
 async def test_what_each_letter_of_a_plan_is_to_do_adds_up_over_its_stretches(
     rig: Rig, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("services.console.runs.collecting.STRETCH", 2)
+    monkeypatch.setattr("services.console.runs.collecting.CHUNK_SIZE", 2)
     letters = await rig.letters(*["A!"] * 5)
     await rig.one.operator().discard(VPD, letters[4], "not needed")
     plan = await rig.planner.plan(VPD, "replay", Selection(search=Search(state=None)), "ann", "mended")
@@ -147,7 +147,7 @@ async def test_what_each_letter_of_a_plan_is_to_do_adds_up_over_its_stretches(
 async def test_the_numbers_of_a_plan_are_exact_however_few_of_its_letters_are_counted(
     rig: Rig, monkeypatch: pytest.MonkeyPatch, most: int
 ) -> None:
-    monkeypatch.setattr("services.console.runs.operations.COUNTED", most)
+    monkeypatch.setattr("services.console.runs.operations.FIRST_COUNT_LIMIT", most)
     await rig.letters(*["A!"] * 12)
     plan = await rig.planner.plan(VPD, "replay", Selection(search=Search()), "ann", "mended")
     number = plan["operation"]
@@ -161,8 +161,8 @@ async def test_the_numbers_of_a_plan_are_exact_however_few_of_its_letters_are_co
             said = {"operation": number, "place": min(place, len(states))}
             await connection.execute(text("UPDATE console.operations SET place = :place WHERE id = :operation"), said)
             found = Counter(await connection.scalars(select(ITEMS.c.state).where(ITEMS.c.operation == number)))
-            assert await operations.counts(connection, VPD, number) == dict(found)
-            assert (await operations.shown(connection, VPD, number))["letters"] == dict(found)
+            assert await operations.count_items(connection, VPD, number) == dict(found)
+            assert (await operations.get_operation(connection, VPD, number))["letters"] == dict(found)
 
 
 async def test_a_letter_is_found_by_the_beginning_of_its_id_and_two_show_that_it_is_not_enough(rig: Rig) -> None:
@@ -170,24 +170,24 @@ async def test_a_letter_is_found_by_the_beginning_of_its_id_and_two_show_that_it
     async with rig.engine.begin() as connection:
         await connection.execute(insert(LETTERS), made)
         for said, ids in (("0abc", ["0abc1", "0abc2"]), ("0abc2", ["0abc2"]), ("0abe", []), ("f", ["f"]), ("g", [])):
-            assert [row.id for row in await store.starting_with(connection, VPD, said)] == ids
-        assert [row.id for row in await store.starting_with(connection, VPD, "0ab%")] == ["0ab%"]
-        assert await store.starting_with(connection, "992", "0abc") == []
+            assert [row.id for row in await store.find_by_prefix(connection, VPD, said)] == ids
+        assert [row.id for row in await store.find_by_prefix(connection, VPD, "0ab%")] == ["0ab%"]
+        assert await store.find_by_prefix(connection, "992", "0abc") == []
 
 
 async def test_tonight_counts_by_code_and_says_where_it_has_not_counted_to_the_end(
     rig: Rig, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("services.console.dead_letters.grouping.COUNTED", 3)
+    monkeypatch.setattr("services.console.dead_letters.grouping.MAX_COUNTED", 3)
     kinds = [("R103", TYPES[0])] * 5 + [("R103", TYPES[1])] * 2 + [("R101", TYPES[0])] * 3
     made = [
-        letter(number) | {"state": "open", "code": code, "cause": store.cause_of(code, QUEUES[0], type_)}
+        letter(number) | {"state": "open", "code": code, "cause": store.make_cause(code, QUEUES[0], type_)}
         for number, (code, type_) in enumerate(kinds)
     ]
     async with rig.engine.begin() as connection:
         await connection.execute(insert(LETTERS), made)
-        assert await by_code(connection, VPD) == ({"R103": 5, "R101": 3}, frozenset({"R103"}))
-    part = told_tonight({"R103": COUNTED, "R101": 3}, frozenset({"R103"}), [])
+        assert await count_open_by_code(connection, VPD) == ({"R103": 5, "R101": 3}, frozenset({"R103"}))
+    part = told_tonight({"R103": MAX_COUNTED, "R101": 3}, frozenset({"R103"}), [])
     assert part.facts == [("R103", "more than 20,000"), ("R101", 3)]
 
 
@@ -196,7 +196,7 @@ async def test_a_plan_of_an_earlier_release_says_after_the_migration_what_each_l
 
     async def go(way: str, revision: str) -> None:
         def run(connection: Connection) -> None:
-            getattr(command, way)(config_for("console", connection), revision)
+            getattr(command, way)(build_alembic_config("console", connection), revision)
 
         async with admin.begin() as connection:
             await connection.run_sync(run)

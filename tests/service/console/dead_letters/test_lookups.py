@@ -8,7 +8,7 @@ from typing import Final
 from sqlalchemy import text
 
 from services.console import store
-from services.console.runs.running import Runner
+from services.console.runs.running import BulkRunner
 from shared.accounting import Fate, LineFate
 from shared.db.engine import make_engine
 from tests.service.plans import Heard, most_rows, never_analysed
@@ -32,13 +32,13 @@ async def test_letters_of_lines_are_found_without_reading_all_others_of_their_fi
         await connection.execute(text("ANALYZE console.dead_letters"))
         lines = list(range(2, 3 * SAID, 3))
         fates = [(("991", "F"), (line, line, 16, 1)) for line in lines]
-        concerned = await store.concerned(connection, fates)
+        concerned = await store.lock_for_outcomes(connection, fates)
         assert sorted((row.line, row.fate) for row in concerned) == [(line, 16) for line in lines]
         said = {
             "vpd": ["991"] * SAID, "file": ["F"] * SAID, "first": lines, "last": lines, "fate": [16] * SAID,
             "revision": [1] * SAID,
         }  # fmt: skip
-        assert await most_rows(connection, store._CONCERNED, said) <= SAID
+        assert await most_rows(connection, store._SELECT_BY_RANGE, said) <= SAID
     await engine.dispose()
 
 
@@ -56,11 +56,11 @@ async def test_to_change_some_letters_no_others_are_read(database: str) -> None:
             await connection.execute(text(statement), {"many": MANY})
         some = [md5(str(number).encode()).hexdigest() for number in range(1, SENT + 1)]
         heard = Heard()
-        await store.locked(heard, "991", some)
+        await store.lock_letters(heard, "991", some)
         fate = LineFate(1, Fate.APPLIED, 1)
-        await store.resolve(heard, [("991", letter, fate) for letter in some], datetime.now(UTC))
+        await store.resolve_letters(heard, [("991", letter, fate) for letter in some], datetime.now(UTC))
         unit, plan = SimpleNamespace(connection=heard), SimpleNamespace(vpd="991", id=1)
-        runner = Runner(None, SimpleNamespace(limits=None))
-        await runner._mark(unit, plan, range(1, SENT + 1), "sent", datetime.now(UTC))
+        runner = BulkRunner(None, SimpleNamespace(limits=None))
+        await runner._mark_items(unit, plan, range(1, SENT + 1), "sent", datetime.now(UTC))
         assert await heard.most_rows(connection) == [SENT] * 4
     await engine.dispose()

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from services.console.runs.lost import Lost
+from services.console.runs.lost import LostReplayResender
 from tests.service.console.dead_letters.rig import NOON, QUEUE, VPD, Rig, rigged
 from tests.service.console.dead_letters.test_runs import mended, started
 
@@ -20,7 +20,7 @@ async def rig(module_database: str, passwords: Mapping[str, str]) -> AsyncIterat
 
 async def look(rig: Rig, after: timedelta) -> int:
     rig.clock.set(NOON + after)
-    return await Lost(rig.one.work, rig.post, [VPD]).run()
+    return await LostReplayResender(rig.one.work, rig.post, [VPD]).run()
 
 
 async def test_a_run_whose_canary_was_lost_goes_on_after_half_an_hour(rig: Rig) -> None:

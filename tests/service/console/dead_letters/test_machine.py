@@ -21,7 +21,7 @@ from hypothesis.stateful import (
 )
 
 from services.console.domain import DeadLetterError
-from services.console.runs.planning import Pace
+from services.console.runs.planning import RunOptions
 from tests.service.console.dead_letters.rig import OPEN, VPD, KilledError, Rig, record, rigged
 
 replica = st.sampled_from([0, 1])
@@ -101,7 +101,7 @@ class DeadLetters(RuleBasedStateMachine):
 
     @rule(canary=st.integers(1, 3), insist=st.booleans())
     def plan(self, canary: int, insist: bool) -> None:
-        pace = Pace(canary=canary, allowed_percent=50, insist=insist)
+        pace = RunOptions(canary=canary, allowed_percent=50, insist=insist)
         told = self._try(self.rig.planner.plan(VPD, "replay", OPEN, "ann", "all", pace), 0, "")
         if told:
             self.plans.append(told["operation"])

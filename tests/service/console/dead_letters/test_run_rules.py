@@ -9,11 +9,11 @@ import msgspec
 import pytest
 from sqlalchemy import text
 
-from services.console.dead_letters.keeping import keep
-from services.console.dead_letters.search import Search, Selection, page
+from services.console.dead_letters.keeping import store_letters
+from services.console.dead_letters.search import Search, Selection, list_page
 from services.console.domain import DeadLetterError
-from services.console.limits import Limits
-from services.console.runs.planning import Pace
+from services.console.limits import DeadLetterLimits
+from services.console.runs.planning import RunOptions
 from tests.service.console.dead_letters.rig import NOON, OPEN, QUEUE, VPD, Rig, record, rigged
 
 
@@ -30,7 +30,7 @@ async def mended(rig: Rig, *names: str) -> list[str]:
 
 
 async def started(rig: Rig, kind: Any = "replay", selection: Selection = OPEN, who: str = "ann", **pace: Any) -> int:
-    told = await rig.planner.plan(VPD, kind, selection, "ann", "the owner was mended", Pace(**pace))
+    told = await rig.planner.plan(VPD, kind, selection, "ann", "the owner was mended", RunOptions(**pace))
     await rig.planner.start(VPD, told["operation"], who, "go")
     return int(told["operation"])
 
@@ -46,7 +46,7 @@ async def test_what_names_no_queue_is_left_out_and_the_run_goes_on(rig: Rig) -> 
     [first] = await mended(rig, "A!")
     nowhere = msgspec.structs.replace(record(9, "B"), code="R103")
     async with rig.engine.begin() as connection:
-        await keep(connection, [nowhere], NOON)
+        await store_letters(connection, [nowhere], NOON)
     number = await started(rig)
     await rig.settle()
     assert await ends(rig, number) == [("applied", ""), ("skipped", "NO_QUEUE")]
@@ -97,7 +97,7 @@ async def test_no_step_sends_more_than_a_seconds_share(rig: Rig) -> None:
 
 async def test_a_run_counts_what_it_sent_and_not_what_it_left_out(rig: Rig) -> None:
     letters = await mended(rig, *["A!"] * 20)
-    told = await rig.planner.plan(VPD, "replay", OPEN, "ann", "mended", Pace(canary=10, allowed_percent=20))
+    told = await rig.planner.plan(VPD, "replay", OPEN, "ann", "mended", RunOptions(canary=10, allowed_percent=20))
     await rig.one.operator("bob").hold(VPD, Selection(ids=tuple(letters[:8])), NOON + timedelta(days=1), "wait")
     rig.owner.refuses = lambda fields: "R103" if fields["employee_number"] == "E10" else ""
     await rig.planner.start(VPD, told["operation"], "ann", "go")
@@ -109,7 +109,7 @@ async def test_a_run_counts_what_it_sent_and_not_what_it_left_out(rig: Rig) -> N
 async def test_a_record_whose_line_says_nothing_is_waited_for_and_never_called_quiet(
     module_database: str, passwords: Mapping[str, str]
 ) -> None:
-    async with rigged(module_database, passwords, limits=Limits(per_second=1000, quiet_seconds=60)) as rig:
+    async with rigged(module_database, passwords, limits=DeadLetterLimits(per_second=1000, quiet_seconds=60)) as rig:
         await mended(rig, *["A!"] * 8)
         number = await started(rig, canary=3)
         await rig.one.runner.run()
@@ -150,7 +150,7 @@ async def test_failures_before_a_pause_are_not_forgiven_when_it_ends(rig: Rig) -
 
 
 async def test_it_is_kept_who_planned_approved_and_started(module_database: str, passwords: Mapping[str, str]) -> None:
-    async with rigged(module_database, passwords, limits=Limits(per_second=1000, replays_alone=1)) as rig:
+    async with rigged(module_database, passwords, limits=DeadLetterLimits(per_second=1000, replays_alone=1)) as rig:
         letters = await mended(rig, "A!", "B!")
         told = await rig.planner.plan(VPD, "replay", OPEN, "ann", "mended")
         await rig.planner.approve(VPD, told["operation"], "bob", "seen")
@@ -173,7 +173,7 @@ async def test_a_letter_whose_end_is_not_known_is_kept_and_listed_for_years(rig:
     rig.clock.set(NOON + timedelta(days=3_650))
     await rig.settle()
     async with rig.engine.connect() as connection:
-        listed = await page(connection, VPD, Search(state="replayed"), rig.clock.now())
+        listed = await list_page(connection, VPD, Search(state="replayed"), rig.clock.now())
     assert [(one.id, one.sent_at) for one in listed] == [(letter, NOON)]
 
 

@@ -10,12 +10,12 @@ import msgspec
 import pytest
 from sqlalchemy import text
 
-from services.console.dead_letters.keeping import keep
+from services.console.dead_letters.keeping import store_letters
 from services.console.dead_letters.search import Search, Selection
 from services.console.domain import DeadLetterError
-from services.console.limits import Limits
+from services.console.limits import DeadLetterLimits
 from services.console.runs import operations
-from services.console.runs.planning import Pace
+from services.console.runs.planning import RunOptions
 from shared import events
 from shared.messaging.message import Message
 from tests.service.console.dead_letters.rig import FILE, NOON, OPEN, QUEUE, VPD, KilledError, Rig, record, rigged
@@ -35,7 +35,7 @@ async def mended(rig: Rig, *names: str) -> list[str]:
 
 
 async def planned(rig: Rig, selection: Selection = OPEN, **pace: Any) -> int:
-    told = await rig.planner.plan(VPD, "replay", selection, "ann", "the owner was mended", Pace(**pace))
+    told = await rig.planner.plan(VPD, "replay", selection, "ann", "the owner was mended", RunOptions(**pace))
     return int(told["operation"])
 
 
@@ -60,12 +60,12 @@ async def test_a_plan_says_of_each_letter_what_a_replay_would_do_and_why(rig: Ri
         nowhere = msgspec.structs.replace(record(23, "J"), code="R103")
         for one in (bad, owners, strange):
             kept = msgspec.structs.replace(one, queue=QUEUE, code=one.code or "R103")
-            await keep(connection, [kept], NOON, rig.one.schemas)
-        await keep(connection, [nowhere], NOON, rig.one.schemas)
+            await store_letters(connection, [kept], NOON, rig.one.schemas)
+        await store_letters(connection, [nowhere], NOON, rig.one.schemas)
         # a newer line about the same person failed, too, and was applied after all
         newer = record(40, "F", person_id="9000007")
         kept = msgspec.structs.replace(newer, queue=QUEUE, code="R103")
-        await keep(connection, [kept], NOON, rig.one.schemas)
+        await store_letters(connection, [kept], NOON, rig.one.schemas)
         await connection.execute(
             text("UPDATE console.dead_letters SET state = 'resolved', outcome = 'applied' WHERE line = 40")
         )
@@ -76,7 +76,7 @@ async def test_a_plan_says_of_each_letter_what_a_replay_would_do_and_why(rig: Ri
     every = tuple(sorted(await rig.states()))
     told = await rig.planner.plan(VPD, "replay", Selection(ids=every), "ann", "look")
     async with rig.engine.connect() as connection:
-        items = {one["letter"]: one for one in await operations.items(connection, VPD, told["operation"])}
+        items = {one["letter"]: one for one in await operations.list_items(connection, VPD, told["operation"])}
     expected = {letter: one["expected"] for letter, one in items.items()}
     assert expected == {
         sound: "apply", faulty: "apply", edited: "apply", held: "left_out", gone: "left_out", older: "superseded",
@@ -177,7 +177,7 @@ async def test_a_run_halts_by_itself_in_the_canary_when_the_cause_is_not_mended(
 async def test_a_run_halts_later_too_when_more_fail_than_is_allowed_and_goes_on_when_a_person_says_so(
     module_database: str, passwords: Mapping[str, str]
 ) -> None:
-    async with rigged(module_database, passwords, limits=Limits(per_second=1000, in_flight=10)) as rig:
+    async with rigged(module_database, passwords, limits=DeadLetterLimits(per_second=1000, in_flight=10)) as rig:
         await mended(rig, *["A!"] * 40, *["B!?"] * 30, *["C!"] * 10)
         number = await started(rig, canary=10, allowed_percent=15)
         await rig.settle()
@@ -234,7 +234,7 @@ async def test_a_run_keeps_to_its_rate(rig: Rig, monkeypatch: pytest.MonkeyPatch
 async def test_an_owner_who_does_not_answer_is_not_flooded_and_nothing_is_called_failed(
     module_database: str, passwords: Mapping[str, str]
 ) -> None:
-    async with rigged(module_database, passwords, limits=Limits(per_second=1000, in_flight=20)) as rig:
+    async with rigged(module_database, passwords, limits=DeadLetterLimits(per_second=1000, in_flight=20)) as rig:
         await mended(rig, *["A!"] * 100)
         number = await started(rig, canary=1)
         for _ in range(50):
@@ -255,7 +255,7 @@ async def test_of_what_no_line_caused_it_is_said_that_nothing_more_was_heard(rig
         queue="outbound.events", code="UNEXPECTED",
     )  # fmt: skip
     async with rig.engine.begin() as connection:
-        await keep(connection, [event], NOON)
+        await store_letters(connection, [event], NOON)
     number = await started(rig)
     await rig.one.runner.run()
     assert (await rig.items(number))[0].state == "sent"
@@ -273,7 +273,7 @@ async def test_of_what_no_line_caused_it_is_said_that_nothing_more_was_heard(rig
 async def test_a_large_replay_needs_a_second_person_and_never_the_same(
     module_database: str, passwords: Mapping[str, str]
 ) -> None:
-    async with rigged(module_database, passwords, limits=Limits(per_second=1000, replays_alone=5)) as rig:
+    async with rigged(module_database, passwords, limits=DeadLetterLimits(per_second=1000, replays_alone=5)) as rig:
         await mended(rig, *["A!"] * 6)
         number = await planned(rig)
         with pytest.raises(DeadLetterError, match="is about 6 letters; a second person must approve it first"):
@@ -321,7 +321,7 @@ async def test_a_plan_without_letters_or_reason_is_refused_and_leaves_nothing_be
     with pytest.raises(DeadLetterError, match="a reason is needed"):
         await rig.planner.plan(VPD, "replay", OPEN, "ann", " ")
     async with rig.engine.connect() as connection:
-        assert await operations.listed(connection, VPD) == []
+        assert await operations.list_operations(connection, VPD) == []
 
 
 # --- crashes and replicas ---------------------------------------------------------------------------------------
@@ -342,7 +342,7 @@ async def test_what_was_asked_for_is_collected_although_the_process_dies_in_the_
         await planned(rig)
     rig.planner.collect = whole  # type: ignore[method-assign]
     async with rig.engine.connect() as connection:
-        [before] = await operations.listed(connection, VPD)
+        [before] = await operations.list_operations(connection, VPD)
     assert (before["state"], before["total"]) == ("collecting", 1_000)
     while await rig.replicas[1].runner.run():
         pass

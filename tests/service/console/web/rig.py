@@ -14,21 +14,21 @@ from jinja2 import MemcachedBytecodeCache
 from sqlalchemy import delete, select
 
 from esrbridge.embedded import as_role
-from services.console.dead_letters.keeping import keep
-from services.console.schema import ATTEMPTS, DEEDS, LETTERS, SESSIONS, SIGN_INS
+from services.console.dead_letters.keeping import store_letters
+from services.console.schema import ATTEMPTS, AUDIT_EVENTS, LETTERS, SESSIONS, SIGN_INS
 from services.console.web.access.demo import DemoAccounts
-from services.console.web.access.oidc import Provider
+from services.console.web.access.oidc import IdentityProvider
 from services.console.web.access.rights import Caller
-from services.console.web.access.sessions import Sessions
-from services.console.web.app import make_pages
+from services.console.web.access.sessions import SessionStore
+from services.console.web.app import create_pages_app
 from services.console.web.headers import SecurityHeaders
-from services.console.web.site import Site
+from services.console.web.site import ConsoleContext
 from shared import records
 from shared.clock import LONDON, FixedClock
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings, RoleName
-from shared.db.engine import Reader, make_engine
-from shared.db.unit import Work
+from shared.db.engine import TrustReader, make_engine
+from shared.db.unit import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.network.service_client import ServiceClient
@@ -150,7 +150,7 @@ class Moments:
 class Web:
     """Pages, and a browser without anything in it."""
 
-    site: Site
+    site: ConsoleContext
     pages: SecurityHeaders
     browser: httpx2.AsyncClient
     moments: Moments
@@ -161,7 +161,7 @@ class Web:
 
     async def sign_in(self, *roles: RoleName, vpd: str = "991", who: str = "person-1") -> None:
         caller = Caller(who, "A Person", {vpd: frozenset(roles)} if roles else {})
-        self.browser.cookies.set(self.site.cookie("session"), await self.site.sessions.open(caller))
+        self.browser.cookies.set(self.site.cookie_name("session"), await self.site.sessions.open(caller))
 
     async def form(self, page: str, to: str, **said: str) -> httpx2.Response:
         """Send a form as the page at ``page`` would."""
@@ -178,7 +178,7 @@ class Web:
 
     async def deeds(self) -> list[tuple[str, str, str, str, str]]:
         async with self.site.work.engine.connect() as connection:
-            rows = await connection.execute(select(DEEDS).order_by(DEEDS.c.id))
+            rows = await connection.execute(select(AUDIT_EVENTS).order_by(AUDIT_EVENTS.c.id))
             return [(row.vpd, row.who, row.deed, row.column, row.why) for row in rows]
 
     async def letter(self, number: int = 1, vpd: str = "991", code: str = "R103", kind: str = "element.upsert") -> str:
@@ -189,7 +189,7 @@ class Web:
             reason="date_from is not a valid date", queue="competency.records",
         )  # fmt: skip
         async with self.site.work.engine.begin() as connection:
-            await keep(connection, [message], NOON)
+            await store_letters(connection, [message], NOON)
         return message.message_id
 
 
@@ -209,7 +209,7 @@ async def web(
     said: Mapping[str, Any] | None = None,
     demo: bool = False,
     console: ConsoleSettings | None = None,
-    provider: Provider | None = None,
+    provider: IdentityProvider | None = None,
     base: str = ADDRESS,
 ) -> AsyncIterator[Web]:
     """Pages over the database of the test's module, which is empty again afterwards."""
@@ -221,18 +221,18 @@ async def web(
     posted: Posted = []
     handed: Handed = []
     services = create_services(laid_out, posted, handed)
-    site = Site(
+    site = ConsoleContext(
         config,
-        Work("console", engine, MemoryBroker(), clock),
-        Reader(engine, "console"),
+        UnitOfWorkFactory("console", engine, MemoryBroker(), clock),
+        TrustReader(engine, "console"),
         clock,
         ServiceClient(services.__getitem__),
-        Sessions(engine, config.console.session, moments),
+        SessionStore(engine, config.console.session, moments),
         provider=provider,
         demo=DemoAccounts(config) if demo else None,
     )
     site.templates.bytecode_cache = _COMPILED_TEMPLATES
-    pages = make_pages(site)
+    pages = create_pages_app(site)
     way = httpx2.ASGITransport(pages, raise_app_exceptions=False)
     try:
         async with httpx2.AsyncClient(transport=way, base_url=base) as browser:

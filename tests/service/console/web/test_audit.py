@@ -10,10 +10,10 @@ from sqlalchemy import insert, text
 from sqlalchemy.exc import DBAPIError
 
 from services.console import audit, store, trail
-from services.console.audit import Deed
-from services.console.identity import staff_hash
-from services.console.schema import DEEDS
-from services.console.trail import Asked, Place
+from services.console.audit import DeadLetterAction
+from services.console.identity import hash_staff_number
+from services.console.schema import AUDIT_EVENTS
+from services.console.trail import AuditFilter, AuditCursor
 from shared.spreadsheets import write_csv
 from tests.service.console.web.rig import Web, web
 
@@ -29,12 +29,12 @@ async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncItera
 
 
 async def did(site: Web, who: str, action: str, minutes: int = 0, vpd: str = "991", **more: str) -> None:
-    deed = Deed(
+    deed = DeadLetterAction(
         who, action, more.get("why", "of a test"), int(more.get("plan", 0)), (), {"state": "open"}, {"state": "x"}
     )
     async with site.site.work.engine.begin() as connection:
         moment = MORNING + timedelta(minutes=minutes)
-        await audit.write(connection, vpd, moment, [(more.get("letter", "letter-1"), deed)])
+        await audit.record_actions(connection, vpd, moment, [(more.get("letter", "letter-1"), deed)])
 
 
 async def looked(site: Web, who: str, minutes: int, vpd: str = "991") -> None:
@@ -43,7 +43,7 @@ async def looked(site: Web, who: str, minutes: int, vpd: str = "991") -> None:
         "column": "last_name", "why": "a caller asks",
     }  # fmt: skip
     async with site.site.work.engine.begin() as connection:
-        await connection.execute(insert(DEEDS).values(row))
+        await connection.execute(insert(AUDIT_EVENTS).values(row))
 
 
 async def text_of(site: Web, query: str = "", status: int = 200) -> str:
@@ -94,14 +94,14 @@ async def test_pages_meet_without_a_gap_or_a_repetition_even_within_one_moment(s
         await did(site, "busy", "note", 5)
     for _ in range(60):
         await looked(site, "busy", 5)
-    asked, seen, place = Asked(who="busy"), [], None
+    asked, seen, place = AuditFilter(who="busy"), [], None
     for _ in range(5):
         async with site.site.reader.trust("991") as connection:
-            rows = await trail.read(connection, "991", asked, before=place, limit=50)
+            rows = await trail.list_entries(connection, "991", asked, before=place, limit=50)
         if not rows:
             break
         seen += [(row["source"], row["number"]) for row in rows]
-        place = Place.of(str(trail.place_of(rows[-1])))
+        place = AuditCursor.parse(str(trail.make_cursor(rows[-1])))
     assert (len(seen), len(set(seen))) == (120, 120)
     first = await text_of(site, "?who=busy")
     assert ("Older deeds" in first, "The newest deeds" in first) == (True, False)
@@ -111,7 +111,7 @@ async def test_pages_meet_without_a_gap_or_a_repetition_even_within_one_moment(s
     "odd", ["x", "2026-03-04T09:00:00~letters~1", "2026-03-04T09:00:00+00:00~other~1", "~~", "9~letters~-1"]
 )
 async def test_a_place_that_is_none_begins_at_the_newest(site: Web, odd: str) -> None:
-    assert Place.of(odd) is None
+    assert AuditCursor.parse(odd) is None
     await text_of(site, f"?before={odd}")
 
 
@@ -125,7 +125,7 @@ async def test_a_day_that_is_none_is_said_at_its_field_and_nothing_is_downloaded
 async def test_the_download_holds_all_that_matches_is_no_formula_and_is_written_down(
     site: Web, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(trail, "STRETCH", 2)
+    monkeypatch.setattr(trail, "DOWNLOAD_PAGE_ROWS", 2)
     for number in range(5):
         await did(site, "takes-much", "note", number, why="=1+1")
     answer = await site.browser.get(f"{AUDIT}/download?who=takes-much")
@@ -157,9 +157,9 @@ async def test_the_database_lets_the_service_neither_change_nor_delete_what_was_
 
 async def test_who_looked_at_a_persons_file_is_found_without_the_number_in_an_address(site: Web) -> None:
     async with site.site.work.engine.begin() as connection:
-        key = await store.staff_key(connection, "991")
-    await site.site.sessions.write_down(
-        "991", "looks-at-files", "revealed a person's file", subject=staff_hash(key, "991", "1000001"), why="request 12"
+        key = await store.get_or_create_staff_key(connection, "991")
+    await site.site.sessions.record_audit(
+        "991", "looks-at-files", "revealed a person's file", subject=hash_staff_number(key, "991", "1000001"), why="request 12"
     )
     found = await site.form(AUDIT, AUDIT, person="1000001")
     assert (found.status_code, "1000001" in found.headers["location"]) == (303, False)

@@ -7,7 +7,7 @@ import httpx2
 import pytest
 from sqlalchemy import select
 
-from services.console.schema import DEEDS
+from services.console.schema import AUDIT_EVENTS
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import Web, web
 
@@ -204,7 +204,7 @@ async def test_a_staff_number_finds_everything_of_a_person_and_stands_in_no_addr
     assert not any(PERSON in link or "20001234" in link for link in links)
     assert await deed(site) == ("person-1", "looked up completions", "")
     async with site.site.work.engine.connect() as connection:
-        subjects = list(await connection.scalars(select(DEEDS.c.subject)))
+        subjects = list(await connection.scalars(select(AUDIT_EVENTS.c.subject)))
     assert not any("20001234" in one or PERSON in one for one in subjects)
     assert "Enter a staff number" in (await site.form(HERE, HERE, staff=" ")).text
 

@@ -18,10 +18,10 @@ from sqlalchemy import text
 
 from esrbridge.embedded import as_role
 from services.competency.compliance.api import add_compliance_routes
-from services.console.web.app import make_pages
-from services.console.web.pages.compliance.asking import NOBODYS, Asked
-from services.console.web.pages.compliance.plot import HEIGHT, WIDTH, plot
-from shared.db.engine import Reader, make_engine
+from services.console.web.app import create_pages_app
+from services.console.web.pages.compliance.asking import UNASSIGNED, ComplianceQuery
+from services.console.web.pages.compliance.plot import HEIGHT, WIDTH, build_plot
+from shared.db.engine import TrustReader, make_engine
 from shared.network.service_client import ServiceClient
 from tests.service.console.web.rig import ADDRESS, Web, web
 
@@ -94,7 +94,7 @@ async def test_figures_are_asked_for_by_day_group_and_what_they_are_narrowed_to(
     assert ("Compliance on 1 June 2026" in body, "Figures by staff group" in body) == (True, True)
     assert ("100234" in body, "Show everybody" in body) == (True, True)
     assert "Compliance on 1 June 2026" in await text_of(site, f"{PAGE}?{asked.replace('2026-06-01', '1/6/2026')}")
-    assert Asked(organisation=NOBODYS).params == {"organisation": ""}
+    assert ComplianceQuery(organisation=UNASSIGNED).params == {"organisation": ""}
     for odd in ("?by=nonsense", "?page=x", "?status=nonsense"):
         await text_of(site, PAGE + odd)
 
@@ -140,7 +140,7 @@ def test_whatever_the_shares_are_the_line_stays_in_the_picture(shares: list[floa
         {"day": f"{2000 + n // 12}-{n % 12 + 1:02}-01", "percent": share, "ahead": n >= len(shares) - ahead}
         for n, share in enumerate(shares)
     ]
-    drawn = plot(months, target)
+    drawn = build_plot(months, target)
     if drawn is None:
         assert len(shares) - ahead < 2
         return
@@ -220,16 +220,16 @@ async def test_the_service_itself_answers_what_the_pages_ask(
     await admin.dispose()
     engine = make_engine(as_role(module_database, "competency", passwords["competency"]), name="test", pool=2)
     router = APIRouter()
-    add_compliance_routes(router, Reader(engine, "competency"), site.site.config, site.site.clock)
+    add_compliance_routes(router, TrustReader(engine, "competency"), site.site.config, site.site.clock)
     app = FastAPI()
     app.include_router(router)
     async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://competency") as service:
-        pages = make_pages(replace(site.site, client=ServiceClient({"competency": service}.__getitem__)))
+        pages = create_pages_app(replace(site.site, client=ServiceClient({"competency": service}.__getitem__)))
         way = httpx2.ASGITransport(pages)
         async with httpx2.AsyncClient(transport=way, base_url=ADDRESS, cookies=site.browser.cookies) as browser:
             figures = await browser.get(f"{PAGE}?by=organisation")
             assert ">None<" in figures.text
-            rows = await browser.get(f"{PEOPLE}?status=never&organisation={NOBODYS}&subject=fire_safety")
+            rows = await browser.get(f"{PEOPLE}?status=never&organisation={UNASSIGNED}&subject=fire_safety")
             assert ("1 entry." in rows.text, "Never achieved" in rows.text, "never achieved" in rows.text) == (
                 True,
             ) * 3

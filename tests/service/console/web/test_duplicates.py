@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from sqlalchemy import select
 
-from services.console.schema import DEEDS
+from services.console.schema import AUDIT_EVENTS
 from services.people import views
 from services.people.schema import SCHEMA
 from shared.db.facts import FactStore
@@ -87,7 +87,7 @@ async def test_one_field_of_both_is_revealed_for_a_reason_that_is_written_down_o
     assert answer.text.count(">hidden<") == 6
     assert (await site.deeds())[before:] == [("991", "person-1", "revealed", "last_name", "compares the names")] * 2
     async with site.site.work.engine.connect() as connection:
-        subjects = list(await connection.scalars(select(DEEDS.c.subject).order_by(DEEDS.c.id.desc()).limit(2)))
+        subjects = list(await connection.scalars(select(AUDIT_EVENTS.c.subject).order_by(AUDIT_EVENTS.c.id.desc()).limit(2)))
     assert (len(set(subjects)), any(ONE in one or OTHER in one for one in subjects)) == (2, False)
 
 
@@ -143,11 +143,11 @@ async def test_a_pair_of_people_has_the_shape_that_is_laid_out_here(
         await rig.take(*(person(one, **said) for one in ("1", "2", "3")), person("9", "APL", **said), application("9"))
         async with rig.work.engine.connect() as connection:
             facts = FactStore(SCHEMA)
-            everything = await views.duplicates(connection, facts, VPD, "open", 100, reveal=False)
-            first = await views.duplicates(connection, facts, VPD, "open", 4, reveal=False)
+            everything = await views.list_duplicates(connection, facts, VPD, "open", 100, reveal=False)
+            first = await views.list_duplicates(connection, facts, VPD, "open", 4, reveal=False)
             place = f"{first[-1]['person_id']}~{first[-1]['other_person_id']}"
-            rest = await views.duplicates(connection, facts, VPD, "open", 100, reveal=False, after=place)
-            plain = await views.duplicate(connection, facts, VPD, "2", "1", reveal=True)
+            rest = await views.list_duplicates(connection, facts, VPD, "open", 100, reveal=False, after=place)
+            plain = await views.get_duplicate(connection, facts, VPD, "2", "1", reveal=True)
     assert (len(everything), first + rest) == (6, everything)
     assert everything[0].keys() == PAIR.keys()
     assert everything[0]["people"][0].keys() == PEOPLE[0].keys()

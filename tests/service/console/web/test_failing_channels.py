@@ -1,6 +1,6 @@
 """The settings page names the recipients that notifications do not reach."""
 
-from services.console.notices.desk import NoticeDesk
+from services.console.notices.desk import Notifier
 from shared.config import TrustConfig
 from shared.config.console import ConsoleSettings
 from tests.service.console.web.rig import ADDRESS, web
@@ -15,9 +15,9 @@ async def test_a_trust_sees_its_failing_recipient_but_no_address_of_the_hosting_
         async with web(module_database, passwords["console"], console=console) as pages:
             site = pages.site
             object.__setattr__(site, "config", site.config.model_copy(update={"trusts": (trust,)}))
-            desk = NoticeDesk(site.work, site.config, site.client, None)
-            await desk.test("991")
-            await desk.test("*")
+            desk = Notifier(site.work, site.config, site.client, None)
+            await desk.test_channels("991")
+            await desk.test_channels("*")
             await pages.sign_in("operator")
             page = (await pages.browser.get("/trusts/991/settings")).text
     section = page.partition("Notifications that are not delivered")[2].partition("</section>")[0]

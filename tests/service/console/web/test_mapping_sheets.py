@@ -11,15 +11,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 from openpyxl import Workbook, load_workbook
 
-from services.console.web.pages.mappings.naming import Names
-from services.console.web.pages.mappings.sheet import HEADINGS, SheetError, read, rows_of
-from shared.config.mappings import Acceptance, MappingSet, Row, from_json
+from services.console.web.pages.mappings.naming import DisplayNames
+from services.console.web.pages.mappings.sheet import HEADINGS, SheetError, read, to_rows
+from shared.config.mappings import Acceptance, MappingSet, MappingRow, mappings_from_json
 from shared.spreadsheets import write_csv
 from tests.service.console.web.rig import Web, web
 from tests.service.console.web.test_mappings import CONTENT, FIRE, HERE, MAPPINGS, SGA, drafted, sealed
 
 PAGE = f"{HERE}/spreadsheet"
-NAMES = Names(
+NAMES = DisplayNames(
     {"100": "Fire", "200": "Safeguarding"},
     {
         "FIRE": {"idnumber": "FIRE", "name": "Fire safety", "period": "2 year"},
@@ -113,7 +113,7 @@ names = (
     st.text(st.characters(min_codepoint=32, max_codepoint=126), min_size=1, max_size=20).map(str.strip).filter(_plain)
 )
 mapped = st.builds(
-    Row,
+    MappingRow,
     competence_id=st.sampled_from(["100", "200", "", "777"]),
     competence=names,
     certification=st.sampled_from(["FIRE", "A", "B"]) | names.map("not listed {}".format),
@@ -125,9 +125,9 @@ mapped = st.builds(
 
 
 @given(st.lists(mapped, max_size=5, unique_by=(lambda row: row.said, lambda row: row.competence_id or row.said)))
-def test_what_goes_out_comes_back_as_it_was(rows: list[Row]) -> None:
-    held = from_json({"for_esr": ["3100900"]}).model_copy(update={"mappings": tuple(rows)})
-    written = write_csv([HEADINGS, *rows_of(held, NAMES)])
+def test_what_goes_out_comes_back_as_it_was(rows: list[MappingRow]) -> None:
+    held = mappings_from_json({"for_esr": ["3100900"]}).model_copy(update={"mappings": tuple(rows)})
+    written = write_csv([HEADINGS, *to_rows(held, NAMES)])
     assert read(written.encode(), held, NAMES) == held
 
 

@@ -10,10 +10,10 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from services.console.web.pages.mappings.effects import sentence
-from services.console.web.pages.mappings.lines import FIELDS, form_of, read_form, seal, with_row
+from services.console.web.pages.mappings.effects import describe_effects
+from services.console.web.pages.mappings.lines import FIELDS, form_values, read_form, content_hash, with_row
 from services.console.web.uploads import Upload, parse_form
-from shared.config.mappings import Acceptance, Row, as_json, from_json, from_yaml
+from shared.config.mappings import Acceptance, MappingRow, mappings_to_json, mappings_from_json, mappings_from_yaml
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import Web, web
 from tests.service.console.web.test_completions import text_of, with_services
@@ -182,15 +182,15 @@ async def test_a_preview_begins_with_what_changes_for_people_and_tells_how_many_
 )
 def test_what_changes_for_people_is_one_sentence(people: dict[str, tuple[int, int]], said: str) -> None:
     named = {way: dict(zip(("gain", "lose"), people.get(way, (0, 0)), strict=True)) for way in WAYS}
-    assert sentence(named) == said
+    assert describe_effects(named) == said
 
 
 async def test_a_version_is_downloaded_as_yaml_that_is_read_again(site: Web) -> None:
     draft = await site.browser.get(f"{HERE}/download")
-    assert (draft.status_code, from_yaml(draft.text)) == (200, from_json(CONTENT))
+    assert (draft.status_code, mappings_from_yaml(draft.text)) == (200, mappings_from_json(CONTENT))
     assert draft.headers["content-disposition"] == 'attachment; filename="mappings-991.yaml"'
     version = await site.browser.get(f"{HERE}/download?version=3")
-    assert from_yaml(version.text) == from_json(IN_FORCE)
+    assert mappings_from_yaml(version.text) == mappings_from_json(IN_FORCE)
     await text_of(site, f"{HERE}/download?version=9", 404)
 
 
@@ -429,7 +429,7 @@ async def test_a_draft_goes_its_whole_way_at_the_service_itself(serve: Serve, si
 
 names = st.text(st.characters(min_codepoint=32, max_codepoint=126), min_size=1, max_size=20).map(str.strip).filter(bool)
 rows = st.builds(
-    Row,
+    MappingRow,
     competence_id=names,
     certification=names,
     direction=st.sampled_from(["both", "to-lms", "to-esr"]),
@@ -440,19 +440,19 @@ rows = st.builds(
 
 
 @given(rows)
-def test_what_a_form_shows_is_the_mapping_again_with_the_rules_it_does_not_show(row: Row) -> None:
-    assert read_form(form_of(row), row) == (row, None)
+def test_what_a_form_shows_is_the_mapping_again_with_the_rules_it_does_not_show(row: MappingRow) -> None:
+    assert read_form(form_values(row), row) == (row, None)
 
 
 @given(st.lists(rows, max_size=4), rows)
-def test_a_change_of_one_mapping_leaves_the_others_as_they_were(held: list[Row], new: Row) -> None:
-    content = as_json(from_json(IN_FORCE).model_copy(update={"mappings": tuple(held)}))
-    assert from_json(with_row(content, 0, new)).mappings == (*held, new)
+def test_a_change_of_one_mapping_leaves_the_others_as_they_were(held: list[MappingRow], new: MappingRow) -> None:
+    content = mappings_to_json(mappings_from_json(IN_FORCE).model_copy(update={"mappings": tuple(held)}))
+    assert mappings_from_json(with_row(content, 0, new)).mappings == (*held, new)
     for number in range(1, len(held) + 1):
-        changed = from_json(with_row(content, number, new)).mappings
+        changed = mappings_from_json(with_row(content, number, new)).mappings
         assert changed == (*held[: number - 1], new, *held[number:])
-        assert len(from_json(with_row(content, number, None)).mappings) == len(held) - 1
-    assert seal(content) == seal(dict(reversed(content.items())))
+        assert len(mappings_from_json(with_row(content, number, None)).mappings) == len(held) - 1
+    assert content_hash(content) == content_hash(dict(reversed(content.items())))
 
 
 TEXTS = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="\0"))

@@ -215,7 +215,7 @@ async def test_a_question_of_outbound_has_the_shape_that_is_laid_out_here(
         assert asked["person"].keys() == HIDDEN.keys()
         assert set(asked["person"].values()) | set(candidate["account"].values()) <= {MASK, ""}
         assert asked["reason"] in REASONS
-        await outbound.desk.decide(VPD, FERN.person_id, "link", "a test", candidate["lms_id"])
+        await outbound.desk.decide_match(VPD, FERN.person_id, "link", "a test", candidate["lms_id"])
         async with outbound.work.engine.connect() as connection:
-            (made,) = await desk.decisions(connection, VPD)
+            (made,) = await desk.list_decisions(connection, VPD)
             assert (made.keys(), made["stands"]) == (LINKED.keys(), True)

@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Mapping
 import httpx2
 import pytest
 
-from services.console.web.pages.lms import secrets_of
+from services.console.web.pages.lms import secret_file_paths
 from shared.config import BridgeConfig
 from shared.config.lms import LmsSettings
 from tests.service.console.web.rig import FINE, Web, web
@@ -82,8 +82,8 @@ async def test_what_a_working_lms_refused_can_be_tried_again_once_the_cause_was_
 def test_the_files_that_hold_an_lmss_secrets_are_named_and_no_others() -> None:
     lms = {"driver": "moodle-rest", "url": "https://lms.example", "token_file": "/run/secrets/lms-991"}
     (trust,) = BridgeConfig.model_validate({"trusts": [{"vpd": "991", "lms": lms}]}).trusts
-    assert secrets_of(trust) == ["/run/secrets/lms-991"]
-    assert secrets_of(trust.model_copy(update={"lms": LmsSettings()})) == []
+    assert secret_file_paths(trust) == ["/run/secrets/lms-991"]
+    assert secret_file_paths(trust.model_copy(update={"lms": LmsSettings()})) == []
 
 
 async def test_whoever_may_only_look_sees_no_forms(site: Web) -> None:

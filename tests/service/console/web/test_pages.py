@@ -10,7 +10,7 @@ import pytest
 from sqlalchemy import select
 
 from services.console.schema import LETTERS
-from services.console.web.pages.settings import HIDDEN, sections
+from services.console.web.pages.settings import HIDDEN, group_settings
 from shared.config import BridgeConfig
 from tests.integration.faulty_network import Network
 from tests.service.console.web.rig import FIELDS, FILE, Web, web
@@ -320,13 +320,13 @@ async def test_what_cannot_be_written_down_is_said_at_its_field(site: Web, kind:
 
 def values(config: dict[str, Any]) -> dict[str, str]:
     said = BridgeConfig.model_validate({"trusts": [config]}).trusts[0]
-    return {name: value for _, rows in sections(said.model_dump(mode="json")) for name, value in rows}
+    return {name: value for _, rows in group_settings(said.model_dump(mode="json")) for name, value in rows}
 
 
 def test_a_secret_is_shown_by_the_file_it_stands_in_and_never_itself() -> None:
     shown = values({"vpd": "991", "lms": {"driver": "sandbox", "url": "http://lms:8090", "token_file": "/run/lms"}})
     assert shown["token_file"] == "/run/lms"
-    rows = dict(sections({"vpd": "991", "lms": {"password": "open sesame", "url": "sftp://joe:pw@host/x"}})[1][1])
+    rows = dict(group_settings({"vpd": "991", "lms": {"password": "open sesame", "url": "sftp://joe:pw@host/x"}})[1][1])
     assert rows == {"password": HIDDEN, "url": "sftp://host/x"}
 
 

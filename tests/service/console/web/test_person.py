@@ -12,10 +12,10 @@ import pytest
 from fastapi import FastAPI
 from sqlalchemy import select
 
-from services.console.dead_letters.actions import Operator
+from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.person_api import make_person_router
 from services.console.person_file import SERVICES
-from services.console.schema import DEEDS
+from services.console.schema import AUDIT_EVENTS
 from tests.service.console.web.rig import FIELDS, Web, web
 
 PERSON = "/trusts/991/person"
@@ -62,7 +62,7 @@ async def test_with_a_reason_the_values_are_shown_once_and_it_is_written_down(si
     assert shown.headers["cache-control"] == "no-store"
     assert (await of_the_file(site))[-1] == ("reveals", "revealed a person's file", "", "request 12")
     async with site.site.work.engine.connect() as connection:
-        subject = await connection.scalar(select(DEEDS.c.subject).order_by(DEEDS.c.id.desc()).limit(1))
+        subject = await connection.scalar(select(AUDIT_EVENTS.c.subject).order_by(AUDIT_EVENTS.c.id.desc()).limit(1))
     assert subject not in ("", ID)
 
 
@@ -108,7 +108,7 @@ async def test_a_code_stands_with_what_it_means_and_what_to_do_where_people_read
 
 async def test_records_that_failed_are_in_it_by_any_of_the_persons_numbers_with_every_edit(site: Web) -> None:
     await site.letter()
-    await Operator(site.site.work, "person-1").edit("991", "letter-1", {"last_name": "Mended"}, "typing error")
+    await DeadLetterCommands(site.site.work, "person-1").edit("991", "letter-1", {"last_name": "Mended"}, "typing error")
     held(site, "E-ONLY", people=[FACTS | {"rows": [{"data": {"employee_number": ID}}]}])
     site.said["people/people"] = []
     shown = await site.form(PERSON, f"{PERSON}/file", person="E-ONLY", why="request 12", **{"as": "json"})

@@ -10,8 +10,8 @@ from starlette.applications import Starlette
 from starlette.routing import Mount, Route
 
 from services.console.main import build
-from services.console.web.access.guard import Machine, api_guard
-from services.console.web.access.rights import API, PAGES, ROLES, Caller, Open, Right
+from services.console.web.access.guard import ApiClient, api_guard
+from services.console.web.access.rights import API, PAGES, ROLES, Caller, OpenAccess, Right
 from services.console.web.headers import SecurityHeaders
 from shared.config.console import RoleName
 from shared.messaging.memory import MemoryBroker
@@ -96,7 +96,7 @@ def filled(path: str, vpd: str = "991") -> str:
 async def test_without_a_session_every_page_but_the_way_in_leads_to_the_sign_in(site: Web) -> None:
     for (method, path), right in PAGES.items():
         answer = await site.browser.request(method, filled(path))
-        if right is not Open.PUBLIC:
+        if right is not OpenAccess.PUBLIC:
             assert (path, answer.status_code) == (path, 303)
             assert answer.headers["location"].startswith("/sign-in")
 
@@ -135,7 +135,7 @@ async def test_the_trust_switcher_offers_only_trusts_with_a_role(site: Web) -> N
     assert "Other Hospital" not in (await site.browser.get("/trusts/991/tonight")).text
     caller = Caller("two", "Two", {"991": frozenset({"viewer"}), "992": frozenset({"viewer"})})
     site.browser.cookies.clear()
-    site.browser.cookies.set(site.site.cookie("session"), await site.site.sessions.open(caller))
+    site.browser.cookies.set(site.site.cookie_name("session"), await site.site.sessions.open(caller))
     assert "Other Hospital" in (await site.browser.get("/trusts/991/tonight")).text
     assert (await site.browser.get("/switch?trust=992")).headers["location"] == "/trusts/992/tonight"
 
@@ -196,7 +196,7 @@ def guarded(site: Web) -> httpx2.AsyncClient:
         )
     )
     app = FastAPI()
-    check = api_guard("", [Machine("a robot's token", ROBOT)])
+    check = api_guard("", [ApiClient("a robot's token", ROBOT)])
     app.include_router(component.router, dependencies=[Depends(check)])
     return httpx2.AsyncClient(
         transport=httpx2.ASGITransport(app), base_url="http://x", headers=bearer("a robot's token")

@@ -8,9 +8,9 @@ import pytest
 from sqlalchemy import select
 
 from services.console import audit
-from services.console.limits import Limits
-from services.console.runs.planning import Planner
-from services.console.runs.running import Runner
+from services.console.limits import DeadLetterLimits
+from services.console.runs.planning import BulkPlanner
+from services.console.runs.running import BulkRunner
 from services.console.schema import ITEMS, LETTERS
 from tests.service.console.web.rig import FIELDS, FILE, Web, web
 
@@ -44,7 +44,7 @@ async def decide(site: Web, plan: str, what: str, why: str = "of a test") -> htt
 
 async def run(site: Web) -> None:
     """Let runs go on until they stand still."""
-    runner = Runner(site.site.work, Planner(site.site.work, limits=Limits()))
+    runner = BulkRunner(site.site.work, BulkPlanner(site.site.work, limits=DeadLetterLimits()))
     while await runner.run():
         pass
 
@@ -222,7 +222,7 @@ async def test_every_decision_stands_in_the_audit_with_its_reason(site: Web) -> 
     await decide(site, plan, "start", why="looked at it")
     await decide(site, plan, "stop", why="enough")
     async with site.site.work.engine.connect() as connection:
-        done = await audit.read(connection, "991", operation=int(plan.rpartition("/")[2]), limit=100)
+        done = await audit.list_actions(connection, "991", operation=int(plan.rpartition("/")[2]), limit=100)
     told = [(one["who"], one["action"], one["why"]) for one in done]
     assert told == [
         ("person-1", "plan replay", "of a test"),

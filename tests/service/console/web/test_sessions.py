@@ -6,9 +6,9 @@ import pytest
 from sqlalchemy import delete, select, text, update
 from sqlalchemy.exc import DBAPIError
 
-from services.console.schema import DEEDS, SESSIONS
+from services.console.schema import AUDIT_EVENTS, SESSIONS
 from services.console.web.access.rights import PAGES
-from services.console.web.pages.sign_in import PER_ACCOUNT, safe_path
+from services.console.web.pages.sign_in import MAX_ATTEMPTS_PER_ACCOUNT, safe_path
 from shared.config.console import ConsoleSettings, SessionLimits
 from tests.service.console.web.rig import ADDRESS, Web, web
 
@@ -103,7 +103,7 @@ async def test_outside_a_demonstration_there_is_no_local_account(site: Web) -> N
     assert "names no identity provider" in page.text
     answer = await site.form_without_page("/sign-in", account="operator", password="operator")
     assert answer.status_code in (403, 404)
-    assert site.site.cookie("session") not in site.browser.cookies
+    assert site.site.cookie_name("session") not in site.browser.cookies
 
 
 async def test_a_wrong_password_lets_nobody_in(demo: Web) -> None:
@@ -113,7 +113,7 @@ async def test_a_wrong_password_lets_nobody_in(demo: Web) -> None:
 
 
 async def test_after_some_wrong_passwords_the_right_one_must_wait(demo: Web) -> None:
-    for _ in range(PER_ACCOUNT):
+    for _ in range(MAX_ATTEMPTS_PER_ACCOUNT):
         assert await enter(demo, password="wrong") == 403
     assert await enter(demo) == 429
     assert await enter(demo, account="viewer") == 303
@@ -238,8 +238,8 @@ async def test_cookies_are_for_https_for_this_host_and_for_no_script(site: Web) 
 
 
 async def test_what_was_done_can_be_added_to_and_not_changed(site: Web) -> None:
-    await site.site.sessions.write_down("991", "a-person", "tried", why="a test")
-    for statement in (update(DEEDS).values(who="another"), delete(DEEDS)):
+    await site.site.sessions.record_audit("991", "a-person", "tried", why="a test")
+    for statement in (update(AUDIT_EVENTS).values(who="another"), delete(AUDIT_EVENTS)):
         with pytest.raises(DBAPIError, match="added to only"):
             async with site.site.work.engine.begin() as connection:
                 await connection.execute(statement)

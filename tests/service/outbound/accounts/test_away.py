@@ -9,31 +9,31 @@ from sqlalchemy import text
 from sqlalchemy.exc import DBAPIError
 
 from services.outbound.lms import standing
-from services.outbound.lms.circuit import LONGEST_WAIT
-from services.outbound.lms.site import Site
+from services.outbound.lms.circuit import MAX_BACKOFF_SECONDS
+from services.outbound.lms.site import LmsDrivers
 from services.outbound.trust import TrustReconciler
 from shared import events
 from shared.db.engine import make_engine
 from shared.errors import LmsBusyError, LmsUnavailableError
 from shared.lms.responses import create_connection_error
-from shared.lms.writer_port import Answer, Finding
-from shared.transient import code_of
+from shared.lms.writer_port import OperationResult, Finding
+from shared.transient import get_error_code
 from tests.service.outbound.bench import VPD, OutboundBench, somebody
 from tests.service.outbound.conftest import Open
 
 
 async def test_while_the_lms_is_away_it_is_left_alone_and_everything_waits(bench: Open) -> None:
     async with bench() as outbound:
-        outbound.lms.outage(True)
+        outbound.lms.set_outage(True)
         await outbound.tell(somebody())
         for _ in range(7):  # by then it is left alone for half a minute
-            await outbound.wait(LONGEST_WAIT)
+            await outbound.wait(MAX_BACKOFF_SECONDS)
             await outbound.settle()
         assert outbound.reconciler.waiting == {VPD: "LMS_UNAVAILABLE"}
-        outbound.lms.outage(False)
+        outbound.lms.set_outage(False)
         await outbound.settle()
         assert outbound.lms.accounts() == []
-        await outbound.wait(LONGEST_WAIT)
+        await outbound.wait(MAX_BACKOFF_SECONDS)
         await outbound.settle()
         assert outbound.reconciler.waiting == {}
         assert len(outbound.lms.accounts()) == 1
@@ -56,9 +56,9 @@ class Particular:
     async def check(self) -> list[Finding]:
         return self.findings
 
-    async def ensure_account(self, accounts: Any) -> list[Answer]:
+    async def ensure_account(self, accounts: Any) -> list[OperationResult]:
         answers = await self._inner.ensure_account(accounts)
-        return [Answer("unknown", "outcome-unknown") for _ in answers] if self.lose else answers
+        return [OperationResult("unknown", "outcome-unknown") for _ in answers] if self.lose else answers
 
 
 @pytest.fixture
@@ -66,8 +66,8 @@ async def particular(bench: Open) -> AsyncIterator[tuple[OutboundBench, Particul
     async with bench() as outbound:
         driver = Particular(outbound.site.accounts)
 
-        async def made() -> Site:
-            return Site(driver, None, None)
+        async def made() -> LmsDrivers:
+            return LmsDrivers(driver, None, None)
 
         trust = outbound.reconciler.trusts[VPD].trust
         outbound.reconciler.trusts[VPD] = TrustReconciler(outbound.work, trust, made)
@@ -113,7 +113,7 @@ async def test_a_fault_of_our_own_database_does_not_keep_us_from_the_lms(bench: 
             await connection.execute(text("ALTER TABLE outbound.accounts RENAME COLUMN seen TO missing"))
         with pytest.raises(DBAPIError) as failure:
             await outbound.reconciler.run()
-        assert code_of(failure.value) == "DATABASE_NOT_MIGRATED"
+        assert get_error_code(failure.value) == "DATABASE_NOT_MIGRATED"
         async with admin.begin() as connection:
             await connection.execute(text("ALTER TABLE outbound.accounts RENAME COLUMN missing TO seen"))
         assert outbound.reconciler.waiting == {}
@@ -122,16 +122,16 @@ async def test_a_fault_of_our_own_database_does_not_keep_us_from_the_lms(bench: 
 
 async def test_a_site_is_tried_at_once_when_somebody_says_so(bench: Open) -> None:
     async with bench() as outbound:
-        outbound.lms.outage(True)
+        outbound.lms.set_outage(True)
         await outbound.tell(somebody())
         for _ in range(7):
-            await outbound.wait(LONGEST_WAIT)
+            await outbound.wait(MAX_BACKOFF_SECONDS)
             await outbound.settle()
-        outbound.lms.outage(False)
+        outbound.lms.set_outage(False)
         await outbound.settle()
         assert outbound.lms.accounts() == []
         async with outbound.work.engine.begin() as connection:
-            await standing.end_pause(connection, VPD)
+            await standing.end_backoff(connection, VPD)
         await outbound.settle()
         assert len(outbound.lms.accounts()) == 1
 

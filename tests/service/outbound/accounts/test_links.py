@@ -13,12 +13,12 @@ from sandbox.lms.operations import Adopt, EnsureAccount, Reactivate, Suspend
 from sandbox.lms.site import SandboxLms
 from services.outbound.accounts import desk, matches
 from services.outbound.accounts.directory import Directory
-from services.outbound.accounts.matches import Decision
+from services.outbound.accounts.matches import AuditedDecision
 from shared import events
 from shared.config.accounts import DirectorySettings
 from shared.errors import DecisionError, DirectoryUnavailableError
 from shared.lms.products.sandbox.writer import SandboxDriver
-from shared.lms.writer_port import Candidate, Sought
+from shared.lms.writer_port import Candidate, AccountSearchCriteria
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, outbound_bench, somebody
 
 Open = Callable[..., AbstractAsyncContextManager[OutboundBench]]
@@ -54,7 +54,7 @@ def keys(outbound: OutboundBench) -> set[str]:
 
 async def waiting(outbound: OutboundBench, *, reveal: bool = False) -> list[dict[str, Any]]:
     async with outbound.work.engine.connect() as connection:
-        return await desk.open_matches(connection, VPD, reveal=reveal)
+        return await desk.list_open_matches(connection, VPD, reveal=reveal)
 
 
 async def test_an_account_that_agrees_in_everything_is_taken_over_and_its_owner_logs_in_as_before(bench: Open) -> None:
@@ -126,7 +126,7 @@ async def test_an_operator_links_the_account_they_choose(bench: Open) -> None:
     async with bench() as outbound:
         already(outbound.lms, last="Mockford")
         await outbound.night(FERN)
-        await outbound.desk.decide(VPD, "9000001", "link", "changed her name", "1")
+        await outbound.desk.decide_match(VPD, "9000001", "link", "changed her name", "1")
         await outbound.settle()
         assert keys(outbound) == {"999-9000001"}
         assert outbound.account()["lastname"] == "Placeholder"
@@ -138,7 +138,7 @@ async def test_an_operator_says_that_none_is_theirs_and_is_not_asked_again(bench
     async with bench() as outbound:
         already(outbound.lms, last="Mockford")
         await outbound.night(FERN)
-        await outbound.desk.decide(VPD, "9000001", "new", "another person")
+        await outbound.desk.decide_match(VPD, "9000001", "new", "another person")
         await outbound.settle()
         assert keys(outbound) == {"old-17", "999-9000001"}
         await outbound.night(somebody(revision=2, ni_number="QQ123456A", last_name="Other"))
@@ -155,12 +155,12 @@ async def test_a_link_that_is_undone_gives_the_account_back_and_asks_again(bench
         )  # fmt: skip
         await outbound.hear(evidence)
         await outbound.settle()
-        await outbound.desk.decide(VPD, "9000001", "undo", "it was her twin")
+        await outbound.desk.decide_match(VPD, "9000001", "undo", "it was her twin")
         await outbound.settle()
         assert keys(outbound) == {"old-17"}
         (asked,) = await waiting(outbound)
         assert asked["excluded"] == ["1"]
-        await outbound.desk.decide(VPD, "9000001", "new", "it was her twin")
+        await outbound.desk.decide_match(VPD, "9000001", "new", "it was her twin")
         await outbound.settle()
         assert keys(outbound) == {"old-17", "999-9000001"}
         assert {item["idnumber"] for item in outbound.lms.evidence()} == {"old-17", "999-9000001"}
@@ -174,7 +174,7 @@ async def test_an_account_that_cannot_be_given_back_yet_is_tried_again_later(
     async with bench() as outbound:
         already(outbound.lms)
         await outbound.night(FERN)
-        await outbound.desk.decide(VPD, "9000001", "undo", "it was her twin")
+        await outbound.desk.decide_match(VPD, "9000001", "undo", "it was her twin")
         already(outbound.lms, "old-17", username="somebody.else", email="other@lms.example", last="Mockford")
         assert await outbound.settle() == 0
         assert keys(outbound) == {"999-9000001", "old-17"}
@@ -190,7 +190,7 @@ async def test_a_link_that_was_undone_is_not_made_again_while_the_account_cannot
     async with bench() as outbound:
         already(outbound.lms)
         await outbound.night(FERN)
-        await outbound.desk.decide(VPD, "9000001", "undo", "it was her twin")
+        await outbound.desk.decide_match(VPD, "9000001", "undo", "it was her twin")
         already(outbound.lms, "old-17", username="somebody.else", email="other@lms.example", last="Mockford")
         await outbound.night(somebody(revision=2, ni_number="QQ123456A", last_name="Renamed"))
         assert len(outbound.of(events.PersonLinked)) == 1
@@ -201,7 +201,7 @@ async def test_what_the_lms_answers_after_a_link_was_undone_makes_the_account_no
     async with bench() as outbound:
         already(outbound.lms)
         await outbound.night(FERN)
-        await outbound.desk.decide(VPD, "9000001", "undo", "it was her twin")
+        await outbound.desk.decide_match(VPD, "9000001", "undo", "it was her twin")
         async with outbound.work.engine.begin() as connection:  # as the answer to a call on its way does
             await connection.execute(text('UPDATE outbound.accounts SET seen = person || \'{"idnumber": "x"}\''))
         await outbound.settle()
@@ -226,9 +226,9 @@ async def test_every_decision_is_kept_with_who_and_why(bench: Open) -> None:
     async with bench() as outbound:
         already(outbound.lms)
         await outbound.night(FERN)
-        await outbound.desk.decide(VPD, "9000001", "undo", "it was her twin")
+        await outbound.desk.decide_match(VPD, "9000001", "undo", "it was her twin")
         async with outbound.work.engine.connect() as connection:
-            kept = await desk.decisions(connection, VPD, "9000001")
+            kept = await desk.list_decisions(connection, VPD, "9000001")
         assert [(one["decision"], one["who"], one["why"]) for one in kept] == [
             ("undo", "a.nother", "it was her twin"),
             ("link", "rule", "all-agree"),
@@ -243,17 +243,17 @@ async def test_decisions_come_in_pages_and_those_on_accounts_alone_so_that_any_l
         now = outbound.work.clock.now()
         async with outbound.work.engine.begin() as connection:
             for number in range(4):
-                other = Decision(f"L{number}", "resend", "a.nother", "lost", {})
-                await matches.decided(connection, VPD, other, now)
-                await matches.decided(connection, VPD, Decision("9000009", "link", "rule", "all-agree", {}), now)
-            everything = await desk.decisions(connection, VPD)
+                other = AuditedDecision(f"L{number}", "resend", "a.nother", "lost", {})
+                await matches.record_decision(connection, VPD, other, now)
+                await matches.record_decision(connection, VPD, AuditedDecision("9000009", "link", "rule", "all-agree", {}), now)
+            everything = await desk.list_decisions(connection, VPD)
             assert [one["number"] for one in everything] == sorted((one["number"] for one in everything), reverse=True)
             of_accounts = [one for one in everything if one["decision"] == "link"]
-            assert await desk.decisions(connection, VPD, accounts=True) == of_accounts
-            first = await desk.decisions(connection, VPD, accounts=True, limit=3)
-            rest = await desk.decisions(connection, VPD, accounts=True, after=first[-1]["number"])
+            assert await desk.list_decisions(connection, VPD, accounts=True) == of_accounts
+            first = await desk.list_decisions(connection, VPD, accounts=True, limit=3)
+            rest = await desk.list_decisions(connection, VPD, accounts=True, after=first[-1]["number"])
             assert (len(first), first + rest) == (3, of_accounts)
-            assert await desk.decisions(connection, VPD, after=rest[-1]["number"] + 1, limit=1) == rest[-1:]
+            assert await desk.list_decisions(connection, VPD, after=rest[-1]["number"] + 1, limit=1) == rest[-1:]
         assert [(one["subject"], one["stands"]) for one in (*of_accounts[:2], of_accounts[-1])] == [
             ("9000009", True),
             ("9000009", False),
@@ -270,9 +270,9 @@ async def test_what_cannot_be_decided_so_is_refused_and_changes_nothing(bench: O
         already(outbound.lms, last="Mockford")
         await outbound.night(FERN)
         with pytest.raises(DecisionError):
-            await outbound.desk.decide(VPD, "9000001", verdict, "why not", lms_id)
+            await outbound.desk.decide_match(VPD, "9000001", verdict, "why not", lms_id)
         with pytest.raises(DecisionError):
-            await outbound.desk.decide(VPD, "9000009", "new", "nobody asked")
+            await outbound.desk.decide_match(VPD, "9000009", "new", "nobody asked")
         assert len(await waiting(outbound)) == 1
 
 
@@ -284,7 +284,7 @@ async def test_two_people_never_get_one_account(bench: Open) -> None:
         assert keys(outbound) == {"999-9000001"}
         assert [one.reason for one in outbound.of(events.PersonMatchNeeded)] == ["belongs-to-another"]
         with pytest.raises(DecisionError, match="9000001"):
-            await outbound.desk.decide(VPD, "9000002", "link", "why not", "1")
+            await outbound.desk.decide_match(VPD, "9000002", "link", "why not", "1")
 
 
 async def test_somebody_elses_user_name_is_no_dead_end(bench: Open) -> None:
@@ -292,7 +292,7 @@ async def test_somebody_elses_user_name_is_no_dead_end(bench: Open) -> None:
         already(outbound.lms, username="29000001")
         await outbound.night(FERN)
         assert [one.reason for one in outbound.of(events.PersonMatchNeeded)] == ["username-taken"]
-        await outbound.desk.decide(VPD, "9000001", "link", "made by hand before", "1")
+        await outbound.desk.decide_match(VPD, "9000001", "link", "made by hand before", "1")
         await outbound.settle()
         assert keys(outbound) == {"999-9000001"}
 
@@ -300,15 +300,15 @@ async def test_somebody_elses_user_name_is_no_dead_end(bench: Open) -> None:
 async def test_a_taken_address_is_asked_about_although_the_lms_hides_whose_it_is(
     bench: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def hidden(_: SandboxDriver, sought: Sequence[Sought]) -> list[list[Candidate]]:
+    async def hidden(_: SandboxDriver, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
         return [[] for _ in sought]
 
-    monkeypatch.setattr(SandboxDriver, "candidates", hidden)
+    monkeypatch.setattr(SandboxDriver, "find_candidates", hidden)
     async with bench(accounts={}) as outbound:
         already(outbound.lms, email="Fern.Placeholder@trust.example")
         await outbound.night(somebody(email="fern.placeholder@trust.example"))
         assert [(one["reason"], one["candidates"]) for one in await waiting(outbound)] == [("email-taken", [])]
-        await outbound.desk.decide(VPD, "9000001", "new", "a mailbox that two of the ward share")
+        await outbound.desk.decide_match(VPD, "9000001", "new", "a mailbox that two of the ward share")
         await outbound.settle()
         assert outbound.account()["email"] == "999-9000001@no-mail.invalid"
         assert await waiting(outbound) == []
@@ -335,7 +335,7 @@ class Names(Directory):
         self.away = False
         self.asked = 0
 
-    async def names(self, employee_numbers: Any) -> dict[str, str]:
+    async def find_usernames(self, employee_numbers: Any) -> dict[str, str]:
         self.asked += 1
         if self.away:
             raise DirectoryUnavailableError("the directory did not answer")

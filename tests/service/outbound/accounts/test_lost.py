@@ -7,7 +7,7 @@ import pytest
 from sandbox.lms.operations import Adopt, UpdateAccount
 from shared import events
 from shared.lms.products.sandbox.writer import SandboxDriver
-from shared.lms.writer_port import Account, Answer
+from shared.lms.writer_port import Account, OperationResult
 from tests.service.outbound.accounts.test_links import FERN, Open, already, bench, keys, waiting
 from tests.service.outbound.bench import OutboundBench, somebody
 from tests.service.outbound.test_learning_withdrawn import achieved, states
@@ -63,7 +63,7 @@ async def test_where_an_account_is_gone_an_operator_may_have_another_one_made(be
         await outbound.night(somebody(revision=2, last_name="Renamed"))
         (asked,) = await waiting(outbound)
         assert (asked["reason"], asked["candidates"]) == ("account-gone", [])
-        await outbound.desk.decide("999", "9000001", "new", "it was deleted by mistake")
+        await outbound.desk.decide_match("999", "9000001", "new", "it was deleted by mistake")
         await outbound.settle()
         assert outbound.account()["lastname"] == "Renamed"
         assert len(outbound.of(events.AccountProvisioned)) == 2
@@ -112,8 +112,8 @@ async def test_a_site_that_can_tell_who_is_missing_is_asked_once_a_day(
 async def test_an_account_that_stays_unfindable_is_asked_about_and_keeps_no_run_going(
     bench: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def nobody(_: SandboxDriver, accounts: list[Account]) -> list[Answer]:
-        return [Answer("rejected", "unknown-account")] * len(accounts)
+    async def nobody(_: SandboxDriver, accounts: list[Account]) -> list[OperationResult]:
+        return [OperationResult("rejected", "unknown-account")] * len(accounts)
 
     async with bench() as outbound:
         already(outbound.lms)

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from sandbox.lms.site import SandboxLms
-from sandbox.lms.values import Answer
+from sandbox.lms.values import SandboxResult
 from tests.service.outbound.accounts.test_jobs import FOLLOW, job, organisation, position
 from tests.service.outbound.bench import somebody
 from tests.service.outbound.conftest import Open
@@ -24,13 +24,13 @@ class Moody:
         self._seed = seed
         self.asked: Counter[str] = Counter()
 
-    def __call__(self, operations: Sequence[Any]) -> list[Answer]:
-        answers: list[Answer] = []
+    def __call__(self, operations: Sequence[Any]) -> list[SandboxResult]:
+        answers: list[SandboxResult] = []
         for one in operations:
             said = one.model_dump_json()
             self.asked[said] += 1
             refuses = random.Random(f"{self._seed}{said}").random() < 0.4
-            answers += [Answer(status="rejected", code="refused", reason="no")] if refuses else self._apply([one])
+            answers += [SandboxResult(status="rejected", code="refused", reason="no")] if refuses else self._apply([one])
         return answers
 
 

@@ -11,14 +11,14 @@ from sqlalchemy import text
 from sqlalchemy.engine import make_url
 
 from services.outbound.handlers import OutboundHandlers
-from services.outbound.towards_esr.completions import CompletionFiles
-from services.outbound.towards_esr.desk import CompletionDesk
+from services.outbound.towards_esr.completions import CompletionFileService
+from services.outbound.towards_esr.desk import CompletionCommands
 from shared import events
 from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from shared.db.migrate import login
-from shared.db.unit import Work
+from shared.db.unit import UnitOfWorkFactory
 from shared.esr.reader import read_records
 from shared.events import Cause, Event, Person, PersonState
 from shared.messaging.memory import MemoryBroker
@@ -36,7 +36,7 @@ EVENING = datetime(2026, 3, 3, 18, 30)  # noqa: DTZ001 - UK local time
 class CompletionBench:
     """One trust's way towards ESR."""
 
-    work: Work
+    work: UnitOfWorkFactory
     clock: FixedClock
     folder: Path
     trust: TrustConfig
@@ -45,15 +45,15 @@ class CompletionBench:
     revision: int = 0
 
     @property
-    def files(self) -> CompletionFiles:
+    def files(self) -> CompletionFileService:
         """The process anew: what it knew by heart is gone."""
         trusts = [self.trust]
-        return CompletionFiles(self.work, trusts, load_profiles(trusts), self.folder, self.clock)
+        return CompletionFileService(self.work, trusts, load_profiles(trusts), self.folder, self.clock)
 
     @property
-    def desk(self) -> CompletionDesk:
+    def desk(self) -> CompletionCommands:
         """An operator."""
-        return CompletionDesk(self.work, "a.nother")
+        return CompletionCommands(self.work, "a.nother")
 
     @property
     def to_esr(self) -> Path:
@@ -187,7 +187,7 @@ async def completion_bench(
     broker = MemoryBroker(tap=tap)
     await broker.start()
     clock = FixedClock(EVENING)
-    work = Work("outbound", engine, broker, clock)
+    work = UnitOfWorkFactory("outbound", engine, broker, clock)
     try:
         yield CompletionBench(work, clock, folder, trust, OutboundHandlers(work, {VPD: trust.accounts}), said)
     finally:

@@ -15,7 +15,7 @@ from services.outbound.delivery import store as delivered
 from services.outbound.towards_esr import delivery
 from shared import events
 from shared.db.outbox import Outbox
-from shared.files import put_file
+from shared.files import write_atomically
 from tests.service.outbound.towards_esr.bench import VPD, CompletionBench, completion_bench
 
 REMOTE: Final = {
@@ -140,7 +140,7 @@ async def test_other_bytes_under_the_name_do_not_count_as_delivered(open_bench: 
         await bench.complete()
         (name,) = await bench.night()
         async with bench.work.engine.begin() as connection:
-            await delivered.note(connection, VPD, "esr:In", name, "0" * 64, 1, NOW)
+            await delivered.record_delivery(connection, VPD, "esr:In", name, "0" * 64, 1, NOW)
         await bench.files.deliver()
         assert bench.of(events.CompletionSent) == []
 
@@ -150,7 +150,7 @@ async def arrived(bench: CompletionBench, name: str) -> None:
     content = (bench.to_esr / name).read_bytes()
     digest = hashlib.sha256(content).hexdigest()
     async with bench.work.engine.begin() as connection:
-        await delivered.note(connection, VPD, "esr:In", name, digest, len(content), NOW)
+        await delivered.record_delivery(connection, VPD, "esr:In", name, digest, len(content), NOW)
 
 
 # Whenever the process dies
@@ -177,7 +177,7 @@ class Moments:
 def mortal(bench: CompletionBench, monkeypatch: pytest.MonkeyPatch, moments: Moments) -> Iterator[None]:
     """Let the process die before any statement, commit, publication and rename, and around putting a file."""
     engine = bench.work.engine.sync_engine
-    put, replace, publish = put_file, Path.replace, Outbox.publish
+    put, replace, publish = write_atomically, Path.replace, Outbox.publish
 
     def dying_put(path: Path, content: bytes) -> None:
         moments()
@@ -196,7 +196,7 @@ def mortal(bench: CompletionBench, monkeypatch: pytest.MonkeyPatch, moments: Mom
         moments()
 
     with monkeypatch.context() as patched:
-        patched.setattr(delivery, "put_file", dying_put)
+        patched.setattr(delivery, "write_atomically", dying_put)
         patched.setattr(Path, "replace", dying_replace)
         patched.setattr(Outbox, "publish", dying_publish)
         event.listen(engine, "before_cursor_execute", moments)

@@ -34,7 +34,7 @@ async def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> 
 
 async def decided(bench: CompletionBench) -> dict[str, Any]:
     async with bench.work.engine.connect() as connection:
-        return (await people_desk.decisions(connection, VPD))[0]
+        return (await people_desk.list_decisions(connection, VPD))[0]
 
 
 async def test_one_reference_is_sent_again_and_it_is_written_down_who_wanted_it_and_why(

@@ -22,7 +22,7 @@ async def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> 
 
 
 async def test_an_operator_has_the_count_go_on_after_the_file_that_esr_had_last(bench: CompletionBench) -> None:
-    said = await bench.files.numbers.go_on_after(VPD, LAST, UNTIL, "a.nother", "restored; ESR named it")
+    said = await bench.files.numbers.continue_after(VPD, LAST, UNTIL, "a.nother", "restored; ESR named it")
     assert said == {"last_file": LAST, "next_number": 42}
     (name,) = await bench.night()
     assert name == "CS_999_CST_CMP_20260304_00000042.DAT"
@@ -40,7 +40,7 @@ async def test_an_operator_has_the_count_go_on_after_the_file_that_esr_had_last(
 async def test_the_count_goes_on_after_no_other_file(bench: CompletionBench, name: str) -> None:
     await bench.night()
     with pytest.raises(DecisionError):
-        await bench.files.numbers.go_on_after(VPD, name, None, "a.nother", "a mistake")
+        await bench.files.numbers.continue_after(VPD, name, None, "a.nother", "a mistake")
     await bench.complete(key="later", competence_id="5002")
     assert [one[-12:-4] for one in await bench.night()] == ["00000002"]
 
@@ -57,7 +57,7 @@ async def test_a_new_process_tells_at_once_that_the_database_is_older_than_the_f
 
 async def test_the_number_of_confirmations_is_raised_where_ingest_looks(bench: CompletionBench) -> None:
     last = LAST.replace("CMP", "CTC")
-    await bench.files.numbers.go_on_after(VPD, last, UNTIL, "a.nother", "restored")
+    await bench.files.numbers.continue_after(VPD, last, UNTIL, "a.nother", "restored")
     noted = (bench.folder / VPD / "sent-to-esr" / "CTC.json").read_text()
     assert noted == f'{{"name":"{last}","number":41,"current_run":"2026-03-02T18:00:07"}}'
     assert [one[-12:-4] for one in await bench.night()] == ["00000001"]

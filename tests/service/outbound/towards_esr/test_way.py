@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from services.outbound.towards_esr.desk import open_cases
+from services.outbound.towards_esr.desk import list_open_cases
 from shared import events
 from shared.config import CompletionPolicy
 from shared.errors import DecisionError
@@ -165,7 +165,7 @@ async def test_what_is_overdue_is_sent_again_twice_and_then_is_a_case(bench: Com
     assert await bench.stands() == ("overdue", "O201")
     assert bench.lines() == [("NEW", "01"), ("RESEND", "01"), ("RESEND", "01")]
     async with bench.work.engine.connect() as connection:
-        (case,) = await open_cases(connection, VPD)
+        (case,) = await list_open_cases(connection, VPD)
     assert (case["person_id"], case["reference"], case["code"]) == (FERN, "L999-0000000001", "O201")
 
 
@@ -346,14 +346,14 @@ async def test_two_replicas_write_a_nights_file_once(bench: CompletionBench) -> 
 
 async def test_a_night_is_run_again_for_what_it_missed_and_never_twice(bench: CompletionBench) -> None:
     await bench.complete()
-    assert await bench.files.night(VPD, 20260303) == 1
+    assert await bench.files.rerun_cut_off(VPD, 20260303) == 1
     await bench.complete(key="other", competence_id="5002")
-    assert await bench.files.night(VPD, 20260303) == 0
+    assert await bench.files.rerun_cut_off(VPD, 20260303) == 0
     with pytest.raises(DecisionError):
-        await bench.files.night(VPD, 20260304)
+        await bench.files.rerun_cut_off(VPD, 20260304)
     bench.clock.set(datetime(2026, 3, 4, 17))  # noqa: DTZ001 - before the cut-off
     with pytest.raises(DecisionError):
-        await bench.files.night(VPD, 20260304)
+        await bench.files.rerun_cut_off(VPD, 20260304)
 
 
 async def test_what_esr_says_of_a_whole_file_is_noted_and_that_it_had_it_before_says_nothing(

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from sandbox import database
-from sandbox.esr.format import LAYOUTS, FileName, lines_of, split, values_of
+from sandbox.esr.format import LAYOUTS, FileName, split_lines, split_record, parse_fields
 from sandbox.esr.ledger import Ledger
 from sandbox.esr.system import SandboxEsr
 
@@ -49,15 +49,15 @@ class Trust:
             ledger = Ledger(connection)
             for name in ("CS_999_CST_CSF_20260302_00000001.DAT", "CS_999_CST_CSC_20260303_00000002.DAT"):
                 self._load(ledger, PUBLISHED / name)
-            ledger.set("counter:element", "12000100")
-            ledger.set("feed window end", "2026-03-03")
+            ledger.set_setting("counter:element", "12000100")
+            ledger.set_setting("feed window end", "2026-03-03")
             ledger.mark_sent(everything=True)
 
     def _load(self, ledger: Ledger, path: Path) -> None:
-        for one in lines_of(path.read_bytes())[1:-1]:
-            fields = split(one)
+        for one in split_lines(path.read_bytes())[1:-1]:
+            fields = split_record(one)
             if fields[0].endswith("A"):
-                ledger.put(fields[0], values_of(fields))
+                ledger.put(fields[0], parse_fields(fields))
             else:
                 ledger.remove(fields[0][:2] + "A", fields[1])
 
@@ -69,8 +69,8 @@ class Trust:
 
     def put(self, name: str, text: str, now: datetime = NOW) -> list[list[str]]:
         (self.to_esr / name).write_bytes(text.encode("iso-8859-1"))
-        (answer,) = self.esr.answer(self.to_esr, self.from_esr, now)
-        return [split(one) for one in lines_of(answer.read_bytes())][1:-1]
+        (answer,) = self.esr.confirm_completions(self.to_esr, self.from_esr, now)
+        return [split_record(one) for one in split_lines(answer.read_bytes())][1:-1]
 
     def complete(self, **changes: str) -> list[str]:
         """Send one completion and return its CFD: [type, position, ..., reference, status, level, code, ...]."""
@@ -100,10 +100,10 @@ def said(record: list[str]) -> tuple[str, str, str]:
 def test_the_published_completion_file_gets_the_published_confirmation_byte_for_byte(trust: Trust) -> None:
     trust.esr.expect_completions_from(15)
     with database.transaction(trust.to_esr.parent / "esr.sqlite") as connection:
-        Ledger(connection).set("counter:CMC file", "14")
+        Ledger(connection).set_setting("counter:CMC file", "14")
     published = PUBLISHED / "CS_999_CST_CMP_20260303_00000015.DAT"
     (trust.to_esr / published.name).write_bytes(published.read_bytes())
-    (answer,) = trust.esr.answer(trust.to_esr, trust.from_esr, NOW)
+    (answer,) = trust.esr.confirm_completions(trust.to_esr, trust.from_esr, NOW)
     expected = PUBLISHED / "CS_999_CST_CMC_20260304_00000015.DAT"
     assert answer.name == expected.name
     assert answer.read_bytes() == expected.read_bytes()
@@ -113,9 +113,9 @@ def test_a_good_completion_is_stored_and_comes_back_in_the_next_changes_file(tru
     summary, record = trust.send(tca())
     assert summary[2:] == ["SUCCESS", "1", "1", "0", "0", "", "", ""]
     assert record == ["CFD", "1", "TCA", "L999-0000000101", "SUCCESS", "", "", "", "9000001", "12000101", ""]
-    assert trust.esr.truth().loaded("L999-0000000101") == "12000101"
+    assert trust.esr.inspect().loaded_element_id("L999-0000000101") == "12000101"
     changes = trust.esr.write_changes(trust.from_esr, date(2026, 3, 5))
-    (mirrored,) = [values_of(split(one)) for one in lines_of(changes.read_bytes()) if "~12000101~" in one]
+    (mirrored,) = [parse_fields(split_record(one)) for one in split_lines(changes.read_bytes()) if "~12000101~" in one]
     assert (mirrored["person_id"], mirrored["competence_id"]) == ("9000001", "3100001")
     assert (mirrored["date_from"], mirrored["date_to"]) == ("20260303", "20280303")
     assert mirrored["competency_status"] == "ACHIEVED"
@@ -123,7 +123,7 @@ def test_a_good_completion_is_stored_and_comes_back_in_the_next_changes_file(tru
 
 def test_a_blank_expiry_is_worked_out_from_the_renewal_period(trust: Trust) -> None:
     trust.complete(date_to="")
-    assert trust.esr.truth().achievements("9000001")[-1]["date_to"] == "20280303"
+    assert trust.esr.inspect().achievements("9000001")[-1]["date_to"] == "20280303"
 
 
 @pytest.mark.parametrize(
@@ -151,26 +151,26 @@ def test_a_blank_expiry_is_worked_out_from_the_renewal_period(trust: Trust) -> N
 def test_a_bad_completion_is_refused_with_its_code_and_not_stored(
     trust: Trust, changes: dict[str, str], code: str
 ) -> None:
-    before = trust.esr.truth().achievements("9000001")
+    before = trust.esr.inspect().achievements("9000001")
     summary, record = trust.send(tca(**changes))
     assert said(record) == ("FAIL", "ERROR", code)
     assert record[9] == ""
     assert summary[2:9] == ["PARTIAL", "1", "0", "0", "1", "WARNING", "F000"]
-    assert trust.esr.truth().achievements("9000001") == before
-    assert trust.esr.truth().loaded("L999-0000000101") is None
+    assert trust.esr.inspect().achievements("9000001") == before
+    assert trust.esr.inspect().loaded_element_id("L999-0000000101") is None
 
 
 def test_an_ended_competence_is_refused_with_b205(trust: Trust) -> None:
     with database.transaction(trust.to_esr.parent / "esr.sqlite") as connection:
         ledger = Ledger(connection)
-        ledger.put("CDA", {**(ledger.latest("CDA", "3100001") or {}), "date_to": "20260302"})
+        ledger.put("CDA", {**(ledger.get_latest("CDA", "3100001") or {}), "date_to": "20260302"})
     assert said(trust.complete()) == ("FAIL", "ERROR", "B205")
 
 
 def test_an_interview_is_not_in_scope_but_an_offer_is(trust: Trust) -> None:
     with database.transaction(trust.to_esr.parent / "esr.sqlite") as connection:
         ledger = Ledger(connection)
-        offered = ledger.of_person("ASA", "9000002")[0]
+        offered = ledger.list_for_person("ASA", "9000002")[0]
         ledger.put("ASA", {**offered, "system_assignment_status": "ACTIVE_APL"})
     rowan = {"person_id": "9000002", "last_name": "Mockford", "date_to": "", **RESUS}
     assert said(trust.complete(**rowan, date_from="20260221"))[2] == "B203"
@@ -186,13 +186,13 @@ def test_what_is_held_already_with_the_same_dates_is_confirmed_with_a_warning_an
 def test_an_older_achievement_does_not_overwrite_a_newer_one(trust: Trust) -> None:
     record = trust.complete(date_from="20240401", date_to="")
     assert said(record) == ("SUCCESS", "WARNING", "B209")
-    assert len(trust.esr.truth().achievements("9000001")) == 1
+    assert len(trust.esr.inspect().achievements("9000001")) == 1
 
 
 def test_a_completion_of_somebody_who_has_left_is_stored_with_a_warning(trust: Trust) -> None:
     zoe = {"person_id": "9000007", "last_name": "Placeholder", "date_from": "20260202", "date_to": ""}
     assert said(trust.complete(**zoe)) == ("SUCCESS", "WARNING", "B211")
-    assert len(trust.esr.truth().achievements("9000007")) == 1
+    assert len(trust.esr.inspect().achievements("9000007")) == 1
 
 
 def test_a_reference_is_loaded_once_however_often_it_comes(trust: Trust) -> None:
@@ -201,8 +201,8 @@ def test_a_reference_is_loaded_once_however_often_it_comes(trust: Trust) -> None
         again = trust.complete(change_reason=reason)
         assert said(again) == ("SUCCESS", "WARNING", "B208")
         assert again[9] == first[9]
-    assert len(trust.esr.truth().achievements("9000001")) == 2
-    assert [one.code for one in trust.esr.truth().answers("L999-0000000101")] == ["", "B208", "B208"]
+    assert len(trust.esr.inspect().achievements("9000001")) == 2
+    assert [one.code for one in trust.esr.inspect().results("L999-0000000101")] == ["", "B208", "B208"]
 
 
 def test_a_used_reference_with_another_content_is_refused(trust: Trust) -> None:
@@ -225,17 +225,17 @@ def test_a_correction_takes_the_place_of_what_it_corrects(trust: Trust) -> None:
         date_to="",
     )
     assert said(record) == ("SUCCESS", "", "")
-    held = [(one["competency_element_id"], one["date_from"]) for one in trust.esr.truth().achievements("9000001")]
+    held = [(one["competency_element_id"], one["date_from"]) for one in trust.esr.inspect().achievements("9000001")]
     assert held == [("12000001", "20240410"), ("12000102", "20260302")]
     changes = trust.esr.write_changes(trust.from_esr, date(2026, 3, 5))
-    assert "CMD~12000101" in lines_of(changes.read_bytes())
-    assert trust.esr.truth().loaded("L999-0000000101") is None
+    assert "CMD~12000101" in split_lines(changes.read_bytes())
+    assert trust.esr.inspect().loaded_element_id("L999-0000000101") is None
 
 
 def test_a_completion_is_withdrawn_once(trust: Trust) -> None:
     trust.complete()
     assert trust.send("TCD~L999-0000000101")[1][4:10] == ["SUCCESS", "", "", "", "9000001", "12000101"]
-    assert len(trust.esr.truth().achievements("9000001")) == 1
+    assert len(trust.esr.inspect().achievements("9000001")) == 1
     assert said(trust.send("TCD~L999-0000000101")[1])[2] == "B213"
 
 
@@ -268,7 +268,7 @@ def test_a_file_that_breaks_the_structure_is_refused_whole(trust: Trust, damage:
     name = "CS_999_CST_CMP_20260303_00000001.DAT"
     records = trust.put(name, spoil(cmp_text(name, tca())))
     assert [one[:9] for one in records] == [["CFH", name, "FAIL", "0", "0", "0", "0", "ERROR", code]]
-    assert trust.esr.truth().loaded("L999-0000000101") is None
+    assert trust.esr.inspect().loaded_element_id("L999-0000000101") is None
 
 
 @pytest.mark.parametrize(
@@ -300,7 +300,7 @@ def test_a_refused_file_uses_its_number_up(trust: Trust) -> None:
 
 def test_a_file_lying_in_the_inbox_is_answered_once(trust: Trust) -> None:
     trust.send(tca())
-    assert trust.esr.answer(trust.to_esr, trust.from_esr, NOW + timedelta(days=1)) == []
+    assert trust.esr.confirm_completions(trust.to_esr, trust.from_esr, NOW + timedelta(days=1)) == []
 
 
 def test_a_name_with_other_bytes_is_a_duplicate_and_nothing_is_loaded(trust: Trust) -> None:
@@ -308,15 +308,15 @@ def test_a_name_with_other_bytes_is_a_duplicate_and_nothing_is_loaded(trust: Tru
     trust.put(name, cmp_text(name, tca()))
     records = trust.put(name, cmp_text(name, tca(lms_reference="L2", **RESUS)))
     assert [one[:9] for one in records] == [["CFH", name, "DUPLICATE", "0", "0", "0", "0", "WARNING", "F007"]]
-    assert trust.esr.truth().loaded("L2") is None
-    assert trust.esr.answer(trust.to_esr, trust.from_esr, NOW) == []
+    assert trust.esr.inspect().loaded_element_id("L2") is None
+    assert trust.esr.confirm_completions(trust.to_esr, trust.from_esr, NOW) == []
 
 
 def test_a_file_that_was_taken_away_and_comes_again_is_a_duplicate(trust: Trust) -> None:
     name = "CS_999_CST_CMP_20260303_00000001.DAT"
     trust.put(name, cmp_text(name, tca()))
     (trust.to_esr / name).unlink()
-    trust.esr.answer(trust.to_esr, trust.from_esr, NOW)
+    trust.esr.confirm_completions(trust.to_esr, trust.from_esr, NOW)
     assert trust.put(name, cmp_text(name, tca()))[0][2] == "DUPLICATE"
 
 
@@ -324,15 +324,15 @@ def test_several_files_are_answered_in_number_order_whichever_arrived_first(trus
     first, second = FileName("999", "CMP", date(2026, 3, 1), 1), FileName("999", "CMP", date(2026, 3, 2), 2)
     for one in (second, first):
         (trust.to_esr / str(one)).write_text(cmp_text(str(one), tca(lms_reference=f"L{one.sequence}")))
-    answers = trust.esr.answer(trust.to_esr, trust.from_esr, NOW)
-    heads = [split(lines_of(one.read_bytes())[1]) for one in answers]
+    answers = trust.esr.confirm_completions(trust.to_esr, trust.from_esr, NOW)
+    heads = [split_record(split_lines(one.read_bytes())[1]) for one in answers]
     assert [(one[1], one[2]) for one in heads] == [(str(first), "SUCCESS"), (str(second), "SUCCESS")]
 
 
 def test_confirmations_have_their_own_counter_and_meeting_windows(trust: Trust) -> None:
     trust.send(tca())
     trust.send(tca(), now=NOW + timedelta(days=1))
-    heads = [split(lines_of(path.read_bytes())[0]) for path in sorted(trust.from_esr.iterdir())]
+    heads = [split_record(split_lines(path.read_bytes())[0]) for path in sorted(trust.from_esr.iterdir())]
     assert [one[1] for one in heads] == [
         "CS_999_CST_CMC_20260304_00000001.DAT",
         "CS_999_CST_CMC_20260305_00000002.DAT",
@@ -344,10 +344,10 @@ def test_a_time_with_a_zone_is_taken_as_uk_local_time(trust: Trust) -> None:
     trust.send(tca(), now=datetime(2026, 7, 4, 23, 30, tzinfo=UTC))
     (path,) = trust.from_esr.iterdir()
     assert path.name == "CS_999_CST_CMC_20260705_00000001.DAT"
-    assert split(lines_of(path.read_bytes())[0])[2] == "20260705 003000"
+    assert split_record(split_lines(path.read_bytes())[0])[2] == "20260705 003000"
 
 
 def test_other_files_in_the_inbox_are_left_alone(trust: Trust) -> None:
     (trust.to_esr / "CS_999_CST_CTC_20260303_00000001.DAT").write_text("HDR")
     (trust.to_esr / ".CS_999_CST_CMP_20260303_00000001.DAT.part").write_text("HDR")
-    assert trust.esr.answer(trust.to_esr, trust.from_esr, NOW) == []
+    assert trust.esr.confirm_completions(trust.to_esr, trust.from_esr, NOW) == []

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from sandbox import database
-from sandbox.esr.format import LAYOUTS, add_months, compose, line, lines_of, parse_day, parse_name, split, values_of
+from sandbox.esr.format import LAYOUTS, add_months, build_file, format_record, split_lines, parse_day, parse_name, split_record, parse_fields
 from sandbox.esr.ledger import Ledger
 from sandbox.esr.system import SandboxEsr
 from shared.errors import ConfigurationError
@@ -28,12 +28,12 @@ def populated(folder: Path, people: int = 60, seed: int = 1) -> SandboxEsr:
 
 
 def records(path: Path, kind: str) -> list[dict[str, str]]:
-    found = [split(one) for one in lines_of(path.read_bytes())]
-    return [values_of(fields) for fields in found if fields[0] == kind]
+    found = [split_record(one) for one in split_lines(path.read_bytes())]
+    return [parse_fields(fields) for fields in found if fields[0] == kind]
 
 
 def header(path: Path) -> list[str]:
-    return split(lines_of(path.read_bytes())[0])
+    return split_record(split_lines(path.read_bytes())[0])
 
 
 def week(esr: SandboxEsr, folder: Path, days: int = 5) -> list[Path]:
@@ -42,13 +42,13 @@ def week(esr: SandboxEsr, folder: Path, days: int = 5) -> list[Path]:
 
 @pytest.mark.parametrize("published", sorted(PUBLISHED.glob("*.DAT")), ids=lambda path: path.name)
 def test_a_published_file_is_read_and_written_back_byte_for_byte(published: Path) -> None:
-    head, *body, trailer = lines_of(published.read_bytes())
+    head, *body, trailer = split_lines(published.read_bytes())
     name = parse_name(published.name)
     assert name is not None
-    written = [line(one[:3], values_of(split(one))) for one in body]
-    _, _, created, _, previous, current, _ = split(head)
+    written = [format_record(one[:3], parse_fields(split_record(one))) for one in body]
+    _, _, created, _, previous, current, _ = split_record(head)
     assert trailer == f"TRL~{len(body)}"
-    composed = compose(name, created=created, previous=previous, current=current, records=written)
+    composed = build_file(name, created=created, previous=previous, current=current, records=written)
     assert composed == published.read_bytes()
 
 
@@ -145,7 +145,7 @@ def test_populating_and_writing_again_changes_nothing(tmp_path: Path) -> None:
 
 def test_a_trust_of_two_hundred_has_the_promised_mix(tmp_path: Path) -> None:
     esr = populated(tmp_path, people=200)
-    truth = esr.truth()
+    truth = esr.inspect()
     counts = {state: len(truth.people(state)) for state in ("interviewed", "applicant", "employee", "left")}
     assert counts == {"interviewed": 2, "applicant": 10, "employee": 176, "left": 12}
     held = [len(truth.achievements(person_id)) for person_id in truth.people()]
@@ -182,9 +182,9 @@ def test_mail_addresses_and_ni_numbers_are_invented_and_unique(tmp_path: Path) -
 def test_a_hire_keeps_person_id_and_assignment_id_with_a_new_slice(tmp_path: Path) -> None:
     esr = populated(tmp_path)
     esr.write_full(tmp_path, DAY)
-    applicants = set(esr.truth().people("applicant"))
+    applicants = set(esr.inspect().people("applicant"))
     changes = esr.write_changes(tmp_path, DAY + timedelta(days=1))
-    hired = applicants & set(esr.truth().people("employee"))
+    hired = applicants & set(esr.inspect().people("employee"))
     assert hired
     for person_id in hired:
         was, is_now = [one for one in records(changes, "PRA") if one["person_id"] == person_id]
@@ -200,9 +200,9 @@ def test_a_hire_keeps_person_id_and_assignment_id_with_a_new_slice(tmp_path: Pat
 def test_a_leaver_is_sent_as_former_employee_with_every_assignment_terminated(tmp_path: Path) -> None:
     esr = populated(tmp_path)
     esr.write_full(tmp_path, DAY)
-    before = set(esr.truth().people("left"))
+    before = set(esr.inspect().people("left"))
     changes = esr.write_changes(tmp_path, DAY + timedelta(days=1))
-    (leaver,) = set(esr.truth().people("left")) - before
+    (leaver,) = set(esr.inspect().people("left")) - before
     last = [one for one in records(changes, "PRA") if one["person_id"] == leaver][-1]
     assert (last["system_person_type"], last["actual_termination_date"]) == ("EX_EMP", "20260302")
     ended = [
@@ -249,8 +249,8 @@ def test_a_month_of_changes_applied_to_the_full_file_gives_the_next_full_file(tm
 
 def _apply(held: dict[tuple[str, str, str], str], path: Path) -> None:
     keys = {"PRA": (1, 2), "ASA": (2, 3), "CMA": (2, None)}
-    for one in lines_of(path.read_bytes()):
-        fields = split(one)
+    for one in split_lines(path.read_bytes()):
+        fields = split_record(one)
         if fields[0] in keys:
             key, start = keys[fields[0]]
             held[fields[0], fields[key], fields[start] if start else ""] = one
@@ -262,33 +262,33 @@ def _apply(held: dict[tuple[str, str, str], str], path: Path) -> None:
 def test_what_one_changes_file_said_the_next_does_not_repeat(tmp_path: Path) -> None:
     esr = populated(tmp_path)
     esr.write_full(tmp_path, DAY)
-    first, second = (set(lines_of(path.read_bytes())[1:-1]) for path in week(esr, tmp_path, 2))
+    first, second = (set(split_lines(path.read_bytes())[1:-1]) for path in week(esr, tmp_path, 2))
     assert not first & second
 
 
 def test_a_second_change_on_one_day_leaves_one_slice_for_that_day(tmp_path: Path) -> None:
     esr = populated(tmp_path)
-    person_id = esr.truth().people("employee")[0]
+    person_id = esr.inspect().people("employee")[0]
     with database.transaction(tmp_path / "esr.sqlite") as connection:
         ledger = Ledger(connection)
         for name in ("Firstchange", "Secondchange"):
             changes = {"last_name": name, "last_update": "20260302"}
-            ledger.new_slice("PRA", ledger.latest("PRA", person_id) or {}, DAY, changes)
-        slices = [(one["effective_start"], one["last_name"]) for one in ledger.of_person("PRA", person_id)]
+            ledger.new_slice("PRA", ledger.get_latest("PRA", person_id) or {}, DAY, changes)
+        slices = [(one["effective_start"], one["last_name"]) for one in ledger.list_for_person("PRA", person_id)]
     assert slices[1:] == [("20260302", "Secondchange")]
 
 
 def test_a_transaction_that_fails_leaves_nothing_behind(tmp_path: Path) -> None:
     esr = populated(tmp_path)
-    before = esr.truth().people()
+    before = esr.inspect().people()
     with pytest.raises(RuntimeError):
         _move_and_fail(tmp_path / "esr.sqlite")
-    assert esr.truth().people() == before
+    assert esr.inspect().people() == before
 
 
 def _move_and_fail(state: Path) -> None:
     with database.transaction(state) as connection:
-        Ledger(connection).move("9999999", "employee")
+        Ledger(connection).set_person_state("9999999", "employee")
         raise RuntimeError
 
 
@@ -299,7 +299,7 @@ def test_each_kind_of_change_happens_within_a_month(tmp_path: Path) -> None:
     types: dict[str, list[str]] = {}
     renamed = False
     for path in week(esr, tmp_path, 30):
-        kinds |= {one[:3] for one in lines_of(path.read_bytes())}
+        kinds |= {one[:3] for one in split_lines(path.read_bytes())}
         for person in records(path, "PRA"):
             renamed |= bool(person["previous_last_name"])
             types.setdefault(person["person_id"], []).append(person["system_person_type"])
@@ -312,7 +312,7 @@ def test_date_slices_of_one_key_never_overlap(tmp_path: Path) -> None:
     esr = populated(tmp_path, people=120)
     esr.write_full(tmp_path, DAY)
     week(esr, tmp_path, 30)
-    truth = esr.truth()
+    truth = esr.inspect()
     for person_id in truth.people():
         slices = truth.assignments(person_id)
         for before, after in pairwise(slices):
@@ -328,12 +328,12 @@ def test_a_trust_of_two_thousand_people_is_written_whole(tmp_path: Path) -> None
 
 def test_a_value_with_a_delimiter_is_refused() -> None:
     with pytest.raises(ValueError, match="cannot carry"):
-        line("PRA", {"last_name": "Mock~ford"})
+        format_record("PRA", {"last_name": "Mock~ford"})
 
 
 def test_a_column_the_record_does_not_have_is_refused() -> None:
     with pytest.raises(ValueError, match="has no column"):
-        line("PRA", {"surname": "Mockford"})
+        format_record("PRA", {"surname": "Mockford"})
 
 
 @pytest.mark.parametrize(
@@ -354,6 +354,6 @@ def test_adding_months_keeps_the_day_or_takes_the_last_of_the_month(day: date, m
 def test_any_latin_1_text_survives_a_file(text: str) -> None:
     name = parse_name("CS_999_CST_CSF_20260302_00000001.DAT")
     assert name is not None
-    record = line("PRA", {"person_id": "1", "last_name": text})
-    content = compose(name, created="", previous="", current="", records=[record])
-    assert values_of(split(lines_of(content)[1]))["last_name"] == text
+    record = format_record("PRA", {"person_id": "1", "last_name": text})
+    content = build_file(name, created="", previous="", current="", records=[record])
+    assert parse_fields(split_record(split_lines(content)[1]))["last_name"] == text

@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sandbox.esr.confirmations import BrokenReturnError, Confirmed, read_confirmation
-from sandbox.esr.format import FileName, compose, line, lines_of, midnight, split
+from sandbox.esr.confirmations import InvalidInboundFileError, FileConfirmation, read_confirmation
+from sandbox.esr.format import FileName, build_file, format_record, split_lines, format_midnight, split_record
 from sandbox.esr.system import SandboxEsr
-from sandbox.esr.watch import take_in, watch
+from sandbox.esr.watch import import_feed_files, watch_folders
 from shared.clock import FixedClock
 from shared.errors import ConfigurationError
 
@@ -33,18 +33,18 @@ class Trust:
         self.from_esr.mkdir(exist_ok=True)
         for name in (FULL, CHANGES):
             shutil.copy(PUBLISHED / name, self.from_esr / name)
-        take_in(folder / "esr.sqlite", "999", self.from_esr)
+        import_feed_files(folder / "esr.sqlite", "999", self.from_esr)
 
     def put(self, name: str, content: bytes, now: datetime = NOON) -> list[str]:
         """Let ESR find a file; return all its complaints."""
         (self.to_esr / name).write_bytes(content)
-        assert self.esr.answer(self.to_esr, self.from_esr, now) == []
-        return self.esr.truth().complaints()
+        assert self.esr.confirm_completions(self.to_esr, self.from_esr, now) == []
+        return self.esr.inspect().violations()
 
     def confirm(self, number: int = 2, **changes: str) -> list[str]:
         """Send the published confirmation under a number, with columns changed; return all complaints."""
         summary, detail = CFH | pick(changes, CFH), CFD | pick(changes, CFD)
-        return self.put(*ctc(number, line("CFH", summary), line("CFD", detail)))
+        return self.put(*ctc(number, format_record("CFH", summary), format_record("CFD", detail)))
 
 
 CFH = {
@@ -77,7 +77,7 @@ def pick(changes: dict[str, str], of: dict[str, str]) -> dict[str, str]:
 def ctc(number: int, *records: str) -> tuple[str, bytes]:
     name = FileName("999", "CTC", date(2026, 3, 3), number)
     created, previous = "20260303 041000", "20260302 040000"
-    return str(name), compose(name, created=created, previous=previous, current="20260303 040000", records=records)
+    return str(name), build_file(name, created=created, previous=previous, current="20260303 040000", records=records)
 
 
 @pytest.fixture
@@ -89,12 +89,12 @@ def trust(tmp_path: Path) -> Trust:
 
 
 def test_the_published_confirmation_is_understood(trust: Trust) -> None:
-    assert trust.esr.truth().confirmed(CHANGES) is None
+    assert trust.esr.inspect().confirmation(CHANGES) is None
     assert trust.put(CONFIRMATION, (PUBLISHED / CONFIRMATION).read_bytes()) == []
-    assert trust.esr.truth().confirmed(CHANGES) == Confirmed(CONFIRMATION, CHANGES, "PARTIAL", 9, 8, 0, 1)
-    assert trust.esr.truth().refused_records(CHANGES) == [(8, "B201")]
-    assert trust.esr.truth().confirmed(FULL) is None
-    assert trust.esr.truth().refused_records(FULL) == []
+    assert trust.esr.inspect().confirmation(CHANGES) == FileConfirmation(CONFIRMATION, CHANGES, "PARTIAL", 9, 8, 0, 1)
+    assert trust.esr.inspect().refused_records(CHANGES) == [(8, "B201")]
+    assert trust.esr.inspect().confirmation(FULL) is None
+    assert trust.esr.inspect().refused_records(FULL) == []
 
 
 def test_a_confirmation_stands_however_often_it_is_looked_at(trust: Trust) -> None:
@@ -103,7 +103,7 @@ def test_a_confirmation_stands_however_often_it_is_looked_at(trust: Trust) -> No
         assert trust.put(CONFIRMATION, content) == []
     (trust.to_esr / CONFIRMATION).unlink()
     assert trust.put(CONFIRMATION, content) == []
-    assert trust.esr.truth().refused_records(CHANGES) == [(8, "B201")]
+    assert trust.esr.inspect().refused_records(CHANGES) == [(8, "B201")]
 
 
 def test_an_esr_that_invented_its_trust_knows_what_it_sent(tmp_path: Path) -> None:
@@ -111,20 +111,20 @@ def test_an_esr_that_invented_its_trust_knows_what_it_sent(tmp_path: Path) -> No
     esr.populate(30, DAY)
     files = [esr.write_full(tmp_path / "out", DAY), esr.write_changes(tmp_path / "out", DAY + timedelta(1))]
     for number, path in enumerate(files, start=1):
-        sent = [split(one) for one in lines_of(path.read_bytes())[1:-1]]
+        sent = [split_record(one) for one in split_lines(path.read_bytes())[1:-1]]
         person = next(place for place, fields in enumerate(sent, start=1) if fields[0] == "ASA")
         count = {"records_read": str(len(sent)), "records_success": str(len(sent) - 1)}
         summary = CFH | {"confirmed_file": path.name} | count
         detail = {"record_position": str(person), "confirmed_record_type": "ASA", "person_id": ""}
         name, content = ctc(
             number,
-            line("CFH", summary),
-            line("CFD", CFD | detail | {"echoed_reference": sent[person - 1][2]}),
+            format_record("CFH", summary),
+            format_record("CFD", CFD | detail | {"echoed_reference": sent[person - 1][2]}),
         )
         (tmp_path / name).write_bytes(content)
-        esr.answer(tmp_path, tmp_path / "out", NOON)
-        assert esr.truth().complaints() == []
-        assert esr.truth().refused_records(path.name) == [(person, "B201")]
+        esr.confirm_completions(tmp_path, tmp_path / "out", NOON)
+        assert esr.inspect().violations() == []
+        assert esr.inspect().refused_records(path.name) == [(person, "B201")]
 
 
 @pytest.mark.parametrize(
@@ -138,8 +138,8 @@ def test_an_esr_that_invented_its_trust_knows_what_it_sent(tmp_path: Path) -> No
 def test_a_file_may_be_taken_whole_refused_whole_or_known_already(trust: Trust, changes: dict[str, str]) -> None:
     taken = changes["file_status"] == "SUCCESS"
     counts = {"records_read": "9" if taken else "0", "records_success": "9" if taken else "0", "records_failed": "0"}
-    assert trust.put(*ctc(1, line("CFH", CFH | counts | changes))) == []
-    said = trust.esr.truth().confirmed(CHANGES)
+    assert trust.put(*ctc(1, format_record("CFH", CFH | counts | changes))) == []
+    said = trust.esr.inspect().confirmation(CHANGES)
     assert said is not None
     assert (said.status, said.records_read, said.records_failed) == (changes["file_status"], 9 if taken else 0, 0)
 
@@ -148,8 +148,8 @@ def test_a_duplicate_does_not_hide_what_was_said_before(trust: Trust) -> None:
     nothing = {"records_read": "0", "records_success": "0", "records_failed": "0"}
     twice = CFH | nothing | {"file_status": "DUPLICATE", "message_code": "F007"}
     assert trust.confirm(1) == []
-    assert trust.put(*ctc(2, line("CFH", twice))) == []
-    said = trust.esr.truth().confirmed(CHANGES)
+    assert trust.put(*ctc(2, format_record("CFH", twice))) == []
+    said = trust.esr.inspect().confirmation(CHANGES)
     assert said is not None
     assert said.status == "PARTIAL"
 
@@ -157,9 +157,9 @@ def test_a_duplicate_does_not_hide_what_was_said_before(trust: Trust) -> None:
 def test_a_file_that_was_refused_may_be_taken_after_all(trust: Trust) -> None:
     nothing = {"records_read": "0", "records_success": "0", "records_failed": "0"}
     refused = CFH | nothing | {"file_status": "FAIL", "message_type": "ERROR", "message_code": "F005"}
-    assert trust.put(*ctc(1, line("CFH", refused))) == []
+    assert trust.put(*ctc(1, format_record("CFH", refused))) == []
     assert trust.confirm(2) == []
-    said = trust.esr.truth().confirmed(CHANGES)
+    said = trust.esr.inspect().confirmation(CHANGES)
     assert said is not None
     assert said.status == "PARTIAL"
 
@@ -167,9 +167,9 @@ def test_a_file_that_was_refused_may_be_taken_after_all(trust: Trust) -> None:
 def test_a_record_that_was_loaded_with_a_warning_is_not_refused(trust: Trust) -> None:
     warned = CFD | {"record_position": "9", "confirmed_record_type": "CMD", "echoed_reference": "12000002"}
     warned |= {"load_status": "SUCCESS", "message_type": "WARNING", "message_code": "R109", "person_id": ""}
-    name, content = ctc(1, line("CFH", CFH | {"records_warning": "1"}), line("CFD", CFD), line("CFD", warned))
+    name, content = ctc(1, format_record("CFH", CFH | {"records_warning": "1"}), format_record("CFD", CFD), format_record("CFD", warned))
     assert trust.put(name, content) == []
-    assert trust.esr.truth().refused_records(CHANGES) == [(8, "B201")]
+    assert trust.esr.inspect().refused_records(CHANGES) == [(8, "B201")]
 
 
 @pytest.mark.parametrize(
@@ -210,18 +210,18 @@ def test_a_confirmation_that_is_not_true_or_does_not_add_up_is_complained_of(
     [said] = trust.confirm(2, **changes)
     assert said.startswith(f"{CONFIRMATION}: ")
     assert complaint in said
-    assert trust.esr.truth().confirmed(CHANGES) is None
+    assert trust.esr.inspect().confirmation(CHANGES) is None
 
 
 def test_a_record_told_twice_or_out_of_order_is_complained_of(trust: Trust) -> None:
     two = CFH | {"records_success": "7", "records_failed": "2"}
-    [said] = trust.put(*ctc(1, line("CFH", two), line("CFD", CFD), line("CFD", CFD)))
+    [said] = trust.put(*ctc(1, format_record("CFH", two), format_record("CFD", CFD), format_record("CFD", CFD)))
     assert "record 8 is out of order" in said
 
 
 def test_a_success_with_an_error_or_a_failure_with_an_id_is_complained_of(trust: Trust) -> None:
-    with_id = line("CFD", CFD | {"esr_record_id": "12000032"})
-    [said] = trust.put(*ctc(1, line("CFH", CFH), with_id))
+    with_id = format_record("CFD", CFD | {"esr_record_id": "12000032"})
+    [said] = trust.put(*ctc(1, format_record("CFH", CFH), with_id))
     assert "record 8 is neither" in said
 
 
@@ -254,7 +254,7 @@ def test_a_confirmation_that_breaks_the_format_is_complained_of(
     assert content.count(old) == 1
     [said] = trust.put(CONFIRMATION, content.replace(old, new))
     assert complaint in said
-    assert trust.esr.truth().confirmed(CHANGES) is None
+    assert trust.esr.inspect().confirmation(CHANGES) is None
 
 
 @pytest.mark.parametrize(
@@ -276,22 +276,22 @@ def test_a_confirmation_that_changes_or_comes_under_a_second_name_is_complained_
     assert said == f"{CONFIRMATION}: came again with other bytes"
     [_, said] = trust.confirm(3)
     assert said.endswith(f"{CONFIRMATION} has confirmed {CHANGES} before")
-    assert trust.esr.truth().refused_records(CHANGES) == [(8, "B201")]
+    assert trust.esr.inspect().refused_records(CHANGES) == [(8, "B201")]
 
 
 def test_confirmations_are_numbered_without_a_gap(trust: Trust) -> None:
     summary = CFH | {"confirmed_file": FULL, "file_status": "SUCCESS", "records_read": "19", "records_success": "19"}
     summary |= {"records_failed": "0", "message_type": "", "message_code": "", "message_text": ""}
-    assert trust.put(*ctc(7, line("CFH", summary))) == []
+    assert trust.put(*ctc(7, format_record("CFH", summary))) == []
     [said] = trust.confirm(9)
     assert said.endswith("number 00000008 was expected")
-    assert trust.esr.truth().confirmed(CHANGES) is not None
+    assert trust.esr.inspect().confirmation(CHANGES) is not None
 
 
 def test_confirmations_that_lie_there_together_are_read_in_the_order_of_their_numbers(trust: Trust) -> None:
     summary = CFH | {"confirmed_file": FULL, "file_status": "SUCCESS", "records_read": "19", "records_success": "19"}
     summary |= {"records_failed": "0", "message_type": "", "message_code": "", "message_text": ""}
-    name, content = ctc(9, line("CFH", summary))
+    name, content = ctc(9, format_record("CFH", summary))
     (trust.to_esr / name).write_bytes(content)
     assert trust.confirm(10) == []
 
@@ -305,7 +305,7 @@ def test_a_damaged_confirmation_is_broken_or_says_the_same(data: st.DataObject) 
     damaged = whole[:at] + put + whole[at + data.draw(st.integers(0, 5)) :]
     try:
         confirmed, refused = read_confirmation(CONFIRMATION, damaged, "999", {CHANGES: sent}.get)
-    except BrokenReturnError:
+    except InvalidInboundFileError:
         return
     # What is left is damage to a code or a text, which may be anything, or to a count of warnings that adds up.
     assert (confirmed.file, confirmed.records_read, confirmed.records_failed) == (CHANGES, 9, 1)
@@ -333,7 +333,7 @@ def living(tmp_path: Path) -> Trust:
 
 
 def header(path: Path) -> list[str]:
-    return split(lines_of(path.read_bytes())[0])
+    return split_record(split_lines(path.read_bytes())[0])
 
 
 def test_a_full_file_is_written_once_the_moment_has_come_and_changes_go_on_from_there(living: Trust) -> None:
@@ -358,13 +358,13 @@ def test_the_same_full_file_comes_whether_or_not_the_days_changes_came_before_it
         esr.write_full(folder, DAY)
         name, content = csr("20260303")
         (folder / name).write_bytes(content)
-        esr.answer(folder, folder, datetime(2026, 3, 2, 18))  # noqa: DTZ001
+        esr.confirm_completions(folder, folder, datetime(2026, 3, 2, 18))  # noqa: DTZ001
         if changes_first:
             esr.write_changes(folder, date(2026, 3, 3), with_faults=False)
         [full] = esr.write_requested(folder, datetime(2026, 3, 3, 6))  # noqa: DTZ001
-        assert header(full)[5] == midnight(date(2026, 3, 3))
+        assert header(full)[5] == format_midnight(date(2026, 3, 3))
         assert full.name.endswith("3.DAT" if changes_first else "2.DAT")
-        bodies.append(lines_of(full.read_bytes())[1:])
+        bodies.append(split_lines(full.read_bytes())[1:])
         assert header(esr.write_changes(folder, date(2026, 3, 4)))[4] == "20260303 000000"
     assert bodies[0] == bodies[1]
 
@@ -383,9 +383,9 @@ def test_a_request_is_taken_once_however_often_it_is_looked_at(living: Trust) ->
         assert living.put(*csr("20260304")) == []
     moment = datetime(2026, 3, 4, 6, tzinfo=UTC)
     assert len(living.esr.write_requested(living.from_esr, moment)) == 1
-    assert living.esr.answer(living.to_esr, living.from_esr, moment) == []
+    assert living.esr.confirm_completions(living.to_esr, living.from_esr, moment) == []
     assert living.esr.write_requested(living.from_esr, moment) == []
-    assert living.esr.truth().complaints() == []
+    assert living.esr.inspect().violations() == []
 
 
 def test_several_requests_are_fulfilled_in_their_order(living: Trust) -> None:
@@ -443,14 +443,14 @@ def test_a_watching_esr_reads_what_comes_back_and_writes_what_was_asked_for(trus
     name, content = csr("20260304")
     (trust.to_esr / name).write_bytes(content)
     clock = FixedClock(NOON)
-    assert list(watch(state, "999", tmp_path, rounds=1, clock=clock)) == []
-    assert trust.esr.truth().complaints() == []
-    assert trust.esr.truth().refused_records(CHANGES) == [(8, "B201")]
+    assert list(watch_folders(state, "999", tmp_path, max_polls=1, clock=clock)) == []
+    assert trust.esr.inspect().violations() == []
+    assert trust.esr.inspect().refused_records(CHANGES) == [(8, "B201")]
     clock.set(NOON + timedelta(days=1))
     wanted = "CS_999_CST_CSF_20260304_00000003.DAT"
-    assert list(watch(state, "999", tmp_path, rounds=2, clock=clock)) == [f"wrote {wanted}"]  # and is not taken in
+    assert list(watch_folders(state, "999", tmp_path, max_polls=2, clock=clock)) == [f"wrote {wanted}"]  # and is not taken in
     assert people(tmp_path / "from-esr" / wanted) == people(PUBLISHED / FULL)  # and nobody was invented
 
 
 def people(path: Path) -> set[str]:
-    return {fields[6] for one in lines_of(path.read_bytes()) if (fields := split(one))[0] == "PRA"}
+    return {fields[6] for one in split_lines(path.read_bytes()) if (fields := split_record(one))[0] == "PRA"}

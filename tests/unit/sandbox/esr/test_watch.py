@@ -12,9 +12,9 @@ from types import SimpleNamespace
 import pytest
 
 from sandbox.__main__ import main
-from sandbox.esr.format import lines_of, split
+from sandbox.esr.format import split_lines, split_record
 from sandbox.esr.system import SandboxEsr
-from sandbox.esr.watch import take_in, watch
+from sandbox.esr.watch import import_feed_files, watch_folders
 from shared.clock import FixedClock
 
 PUBLISHED = Path(__file__).parent / "published"
@@ -37,14 +37,14 @@ def drop(folder: Path, name: str, into: str = "from-esr") -> None:
 
 
 def look(folder: Path) -> list[str]:
-    return list(watch(folder.parent / "esr.sqlite", "999", folder, rounds=1, clock=CLOCK))
+    return list(watch_folders(folder.parent / "esr.sqlite", "999", folder, max_polls=1, clock=CLOCK))
 
 
 def test_it_knows_the_people_of_feed_files_that_were_dropped(folder: Path) -> None:
     drop(folder, CHANGES)
     drop(folder, FULL)
     assert look(folder) == [f"took in {FULL}", f"took in {CHANGES}"]
-    truth = SandboxEsr(folder.parent / "esr.sqlite", "999").truth()
+    truth = SandboxEsr(folder.parent / "esr.sqlite", "999").inspect()
     assert truth.person("9000002")["employee_number"] == "29900012"
     assert [one["competency_element_id"] for one in truth.achievements("9000001")] == ["12000001"]
     assert look(folder) == []
@@ -57,9 +57,9 @@ def test_it_judges_completions_by_what_it_took_in(folder: Path) -> None:
     drop(folder, COMPLETIONS, "to-esr")
     written = look(folder)[-1]
     assert written == "wrote CS_999_CST_CMC_20260304_00000001.DAT"
-    answer = lines_of((folder / "from-esr" / written.removeprefix("wrote ")).read_bytes())
-    assert [split(one)[4] for one in answer[2:-1]] == ["SUCCESS", "SUCCESS", "FAIL", "SUCCESS", "FAIL"]
-    new_elements = [split(one)[9] for one in answer[2:4]]
+    answer = split_lines((folder / "from-esr" / written.removeprefix("wrote ")).read_bytes())
+    assert [split_record(one)[4] for one in answer[2:-1]] == ["SUCCESS", "SUCCESS", "FAIL", "SUCCESS", "FAIL"]
+    new_elements = [split_record(one)[9] for one in answer[2:4]]
     assert new_elements == ["12000901", "12000902"]  # the full file used 12000900
 
 
@@ -75,19 +75,19 @@ def test_a_record_that_cannot_be_held_does_not_stop_the_rest(folder: Path) -> No
     odd = (PUBLISHED / FULL).read_bytes().replace(b"TRL~19", b"PRD~9000001\r\nPRA~9000002~cut\r\nTRL~21")
     (folder / "from-esr" / FULL).write_bytes(odd)
     assert look(folder) == [f"took in {FULL}"]
-    assert SandboxEsr(folder.parent / "esr.sqlite", "999").truth().person("9000002")["last_name"] == "Mockford"
+    assert SandboxEsr(folder.parent / "esr.sqlite", "999").inspect().person("9000002")["last_name"] == "Mockford"
 
 
 def test_an_esr_with_a_trust_of_its_own_takes_nothing_in(folder: Path) -> None:
     state = folder.parent / "esr.sqlite"
     SandboxEsr(state, "999").populate(5, date(2026, 3, 2))
     drop(folder, FULL)
-    assert take_in(state, "999", folder / "from-esr") == []
+    assert import_feed_files(state, "999", folder / "from-esr") == []
 
 
 def test_files_of_another_trust_are_left_alone(folder: Path) -> None:
     drop(folder, FULL)
-    assert list(watch(folder.parent / "esr.sqlite", "901", folder, rounds=1, clock=CLOCK)) == []
+    assert list(watch_folders(folder.parent / "esr.sqlite", "901", folder, max_polls=1, clock=CLOCK)) == []
 
 
 def test_the_command_makes_the_folders_it_watches(tmp_path: Path) -> None:
@@ -113,5 +113,5 @@ def test_it_goes_on_until_it_is_stopped(folder: Path) -> None:
 def test_it_pauses_between_two_looks(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     pauses: list[float] = []
     monkeypatch.setattr("sandbox.esr.watch.time", SimpleNamespace(sleep=pauses.append))
-    list(watch(folder.parent / "esr.sqlite", "999", folder, every=0.1, rounds=3, clock=CLOCK))
+    list(watch_folders(folder.parent / "esr.sqlite", "999", folder, interval_seconds=0.1, max_polls=3, clock=CLOCK))
     assert pauses == [0.1, 0.1]

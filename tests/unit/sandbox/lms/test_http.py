@@ -127,14 +127,14 @@ async def test_during_an_outage_every_path_answers_503_until_it_ends(
     client: httpx2.AsyncClient, lms: SandboxLms, path: str
 ) -> None:
     before = (await client.get(path)).status_code
-    lms.outage(True)
+    lms.set_outage(True)
     assert (await client.get(path)).status_code == 503
-    lms.outage(False)
+    lms.set_outage(False)
     assert (await client.get(path)).status_code == before
 
 
 async def test_nothing_is_applied_during_an_outage(client: httpx2.AsyncClient, lms: SandboxLms) -> None:
-    lms.outage(True)
+    lms.set_outage(True)
     assert (await post(client, ACCOUNT)).status_code == 503
     assert lms.accounts() == []
 

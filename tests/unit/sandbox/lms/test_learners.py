@@ -51,7 +51,7 @@ def rows(path: Path | None) -> list[dict[str, str]]:
 
 def test_a_share_of_accounts_learns_something_within_office_hours(tmp_path: Path) -> None:
     lms = lms_with(tmp_path)
-    assert lms.live(DAY, 0.5) == 5
+    assert lms.simulate_day(DAY, 0.5) == 5
     done = rows(lms.export_completions(tmp_path, NOW))
     assert len({one["user_idnumber"] for one in done}) == 5
     for one in done:
@@ -65,8 +65,8 @@ def test_a_share_of_accounts_learns_something_within_office_hours(tmp_path: Path
 
 def test_completion_times_carry_the_uk_offset_of_their_day(tmp_path: Path) -> None:
     lms = lms_with(tmp_path)
-    lms.live(date(2026, 3, 3), 0.1)
-    lms.live(date(2026, 7, 3), 0.1)
+    lms.simulate_day(date(2026, 3, 3), 0.1)
+    lms.simulate_day(date(2026, 7, 3), 0.1)
     winter, summer = rows(lms.export_completions(tmp_path, NOW))
     assert winter["completed_at"].endswith("+00:00")
     assert summer["completed_at"].endswith("+01:00")
@@ -76,7 +76,7 @@ def test_the_same_seed_gives_the_same_completions(tmp_path: Path) -> None:
     contents = []
     for run in ("one", "two"):
         lms = lms_with(tmp_path / run)
-        lms.live(DAY, 1.0)
+        lms.simulate_day(DAY, 1.0)
         path = lms.export_completions(tmp_path / run, NOW)
         assert path is not None
         contents.append(path.read_bytes())
@@ -85,14 +85,14 @@ def test_the_same_seed_gives_the_same_completions(tmp_path: Path) -> None:
 
 def test_a_day_is_lived_once(tmp_path: Path) -> None:
     lms = lms_with(tmp_path)
-    assert lms.live(DAY, 1.0) == lms.live(DAY, 1.0) == 10
+    assert lms.simulate_day(DAY, 1.0) == lms.simulate_day(DAY, 1.0) == 10
     assert len(rows(lms.export_completions(tmp_path, NOW))) == 10
 
 
 def test_suspended_accounts_do_not_learn(tmp_path: Path) -> None:
     lms = lms_with(tmp_path, people=2)
     lms.apply(OPERATIONS.validate_python([{"operation": "suspend", "idnumber": "999-9000000"}]))
-    assert lms.live(DAY, 1.0) == 1
+    assert lms.simulate_day(DAY, 1.0) == 1
     assert rows(lms.export_completions(tmp_path, NOW))[0]["user_idnumber"] == "999-9000001"
 
 
@@ -106,14 +106,14 @@ def test_only_what_is_expired_or_near_expiry_or_not_held_is_learnt(
     for idnumber, _ in CATALOGUE:
         record(lms, idnumber, "2025-06-01", None)
     record(lms, "IG-1Y", "2025-07-01", expires_on)
-    assert lms.live(DAY, 1.0) == int(learns)
+    assert lms.simulate_day(DAY, 1.0) == int(learns)
 
 
 def test_a_renewal_archives_what_was_held(tmp_path: Path) -> None:
     lms = lms_with(tmp_path, people=1)
     for idnumber, _ in CATALOGUE:
         record(lms, idnumber, "2025-01-01", None if idnumber != "FIRE-2Y" else "2026-03-01")
-    lms.live(DAY, 1.0)
+    lms.simulate_day(DAY, 1.0)
     held = lms.certifications()
     assert [(one["certification"], one["completed_on"]) for one in held["history"]] == [("FIRE-2Y", "2025-01-01")]
     (fire,) = [one for one in held["current"] if one["certification"] == "FIRE-2Y"]
@@ -122,7 +122,7 @@ def test_a_renewal_archives_what_was_held(tmp_path: Path) -> None:
 
 def test_the_export_file_has_the_agreed_name_header_and_references(tmp_path: Path) -> None:
     lms = lms_with(tmp_path, people=3)
-    lms.live(DAY, 1.0)
+    lms.simulate_day(DAY, 1.0)
     path = lms.export_completions(tmp_path / "out", NOW)
     assert path == tmp_path / "out" / "completions_999_20260303_00000001.csv"
     assert path.read_bytes().decode().splitlines()[0] == HEADER
@@ -131,10 +131,10 @@ def test_the_export_file_has_the_agreed_name_header_and_references(tmp_path: Pat
 
 def test_each_completion_is_exported_once_and_an_idle_day_makes_no_file(tmp_path: Path) -> None:
     lms = lms_with(tmp_path, people=3)
-    lms.live(DAY, 1.0)
+    lms.simulate_day(DAY, 1.0)
     first = rows(lms.export_completions(tmp_path, NOW))
     assert lms.export_completions(tmp_path, NOW) is None
-    lms.live(DAY + timedelta(days=1), 1.0)
+    lms.simulate_day(DAY + timedelta(days=1), 1.0)
     second = lms.export_completions(tmp_path, NOW + timedelta(days=1))
     assert second is not None
     assert second.name == "completions_999_20260304_00000002.csv"
@@ -152,13 +152,13 @@ def test_after_a_crash_the_same_file_is_exported_again_with_the_same_bytes(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, step: str
 ) -> None:
     lms = lms_with(tmp_path, people=3)
-    lms.live(DAY, 1.0)
+    lms.simulate_day(DAY, 1.0)
     with monkeypatch.context() as patch:
         patch.setattr(lms_learners, step, _crash)
         with pytest.raises(sqlite3.OperationalError):
             lms.export_completions(tmp_path / "out", NOW)
     left = {path.name: path.read_bytes() for path in (tmp_path / "out").glob("*")}
-    lms.live(DAY + timedelta(days=1), 1.0)
+    lms.simulate_day(DAY + timedelta(days=1), 1.0)
     again = SandboxLms(tmp_path / "lms.sqlite", "999").export_completions(tmp_path / "out", NOW + timedelta(days=1))
     assert again is not None
     assert again.name == "completions_999_20260303_00000001.csv"

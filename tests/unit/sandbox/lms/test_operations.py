@@ -11,7 +11,7 @@ from pydantic import TypeAdapter, ValidationError
 
 from sandbox.lms.operations import Operation
 from sandbox.lms.site import CATALOGUE, SandboxLms
-from sandbox.lms.values import Answer
+from sandbox.lms.values import SandboxResult
 from shared.errors import ConfigurationError
 
 OPERATIONS: TypeAdapter[list[Operation]] = TypeAdapter(list[Operation])
@@ -34,7 +34,7 @@ def lms(tmp_path: Path) -> SandboxLms:
     return made
 
 
-def apply(lms: SandboxLms, *operations: dict[str, Any]) -> list[Answer]:
+def apply(lms: SandboxLms, *operations: dict[str, Any]) -> list[SandboxResult]:
     return lms.apply(OPERATIONS.validate_python(operations))
 
 
@@ -52,7 +52,7 @@ def evidence(**changes: Any) -> dict[str, Any]:
     return {"operation": "add_evidence", "idnumber": FERN["idnumber"], **item, **changes}
 
 
-def codes(answers: list[Answer]) -> list[tuple[str, str]]:
+def codes(answers: list[SandboxResult]) -> list[tuple[str, str]]:
     return [(one.status, one.code) for one in answers]
 
 

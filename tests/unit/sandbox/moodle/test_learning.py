@@ -157,10 +157,10 @@ def status(site: Site, course: int = 0) -> tuple[bool, list[int | None]]:
 def test_the_last_activity_completes_a_course_at_once(site: Site) -> None:
     course = site.courses.add("TWO", 2)
     site.courses.enrol(course, site.learner)
-    site.courses.do(course, site.learner, 1)
+    site.courses.complete_activity(course, site.learner, 1)
     assert status(site, course) == (False, [SUMMER, None])
     site.second += 3
-    site.courses.do(course, site.learner, 2)
+    site.courses.complete_activity(course, site.learner, 2)
     assert status(site, course) == (True, [SUMMER, SUMMER + 3])
     assert [row[2] for row in site.rows(SUMMER + 3, SUMMER + 3)] == ["Tuesday, 14 July 2026, 11:45 PM"]
 
@@ -168,13 +168,13 @@ def test_the_last_activity_completes_a_course_at_once(site: Site) -> None:
 def test_what_was_done_before_enrolment_completes_the_course_two_runs_of_cron_later_with_its_own_time(
     site: Site,
 ) -> None:
-    site.courses.do(site.course, site.learner)
+    site.courses.complete_activity(site.course, site.learner)
     site.second += 86400
     site.courses.enrol(site.course, site.learner)
     assert status(site) == (False, [None])
-    site.courses.cron()
+    site.courses.run_cron()
     assert status(site) == (False, [SUMMER])
-    site.courses.cron()
+    site.courses.run_cron()
     assert status(site) == (True, [SUMMER])
     assert len(site.rows(SUMMER, SUMMER)) == 1
 
@@ -182,10 +182,10 @@ def test_what_was_done_before_enrolment_completes_the_course_two_runs_of_cron_la
 def test_a_date_that_has_passed_is_noted_by_cron(site: Site) -> None:
     course = site.courses.add("DATED", 1, after=SUMMER - 100)
     site.courses.enrol(course, site.learner)
-    site.courses.do(course, site.learner)
+    site.courses.complete_activity(course, site.learner)
     for completed in (False, False, True):
         assert status(site, course)[0] is completed
-        site.courses.cron()
+        site.courses.run_cron()
     assert len(site.rows(SUMMER, SUMMER)) == 1
 
 
@@ -208,7 +208,7 @@ def test_each_reason_not_to_tell_has_its_code(site: Site) -> None:
 
 def completed(site: Site) -> None:
     site.courses.enrol(site.course, site.learner)
-    site.courses.do(site.course, site.learner)
+    site.courses.complete_activity(site.course, site.learner)
 
 
 def test_times_are_printed_in_the_zone_of_whoever_asks(site: Site) -> None:
@@ -242,7 +242,7 @@ def test_two_enrolments_tell_a_completion_twice_and_none_hides_it(site: Site) ->
     completed(site)
     site.courses.enrol(site.course, site.learner, "cohort")
     assert len(site.rows()) == 2
-    site.courses.leave(site.course, site.learner)
+    site.courses.unenrol(site.course, site.learner)
     assert site.rows() == []
     assert site.refusal(STATUS, courseid=site.course, userid=site.learner) == "usernotenroled"
     site.courses.enrol(site.course, site.learner)
@@ -263,7 +263,7 @@ def test_pages_have_ten_rows_unless_asked_for_more_and_ties_change_places(site: 
     for number in range(12):
         user = site.learner_called(f"x{number}")
         site.courses.enrol(site.course, user)
-        site.courses.do(site.course, user)
+        site.courses.complete_activity(site.course, user)
     site.rows()
     assert len(site.ask(REPORT, reportid=site.report)["data"]["rows"]) == 10
     assert [len(site.shown(page=page, perpage=5)) for page in (-1, 0, 1, 2, 3)] == [5, 5, 5, 2, 0]

@@ -234,7 +234,7 @@ async def test_a_body_of_another_kind_is_not_read(client: httpx2.AsyncClient) ->
 async def test_a_body_too_big_to_be_read_has_no_token_any_more(
     client: httpx2.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(moodle_http, "MAX_BODY", 100)
+    monkeypatch.setattr(moodle_http, "MAX_BODY_BYTES", 100)
     response = await client.post(PATH, data=form(INFO) | {"more": "x" * 100})
     assert "<ERRORCODE>invalidtoken</ERRORCODE>" in response.text
 

@@ -8,7 +8,7 @@ import httpx2
 import pytest
 import pytest_asyncio
 
-from sandbox.totara.http import API, TOKEN, create_app
+from sandbox.totara.http import API_PATH, TOKEN_PATH, create_app
 from sandbox.totara.site import SandboxTotara
 from sandbox.totara.users import as_day
 
@@ -59,7 +59,7 @@ class Caller:
         self.headers = {"Authorization": f"Bearer {token}"}
 
     async def send(self, body: object) -> Any:
-        response = await self.http.post(API, json=body, headers=self.headers)
+        response = await self.http.post(API_PATH, json=body, headers=self.headers)
         assert response.status_code == 200
         return response.json()
 
@@ -82,7 +82,7 @@ async def http(site: SandboxTotara) -> AsyncIterator[httpx2.AsyncClient]:
 
 @pytest_asyncio.fixture(loop_scope="function")
 async def caller(http: httpx2.AsyncClient) -> Caller:
-    return Caller(http, (await http.post(TOKEN, data=credentials())).json()["access_token"])
+    return Caller(http, (await http.post(TOKEN_PATH, data=credentials())).json()["access_token"])
 
 
 def credentials(secret: str = "invented-secret") -> dict[str, str]:
@@ -108,23 +108,23 @@ def many(*keys: str) -> str:
 
 
 async def test_a_token_comes_as_text_html(http: httpx2.AsyncClient) -> None:
-    answer = await http.post(TOKEN, data=credentials())
+    answer = await http.post(TOKEN_PATH, data=credentials())
     assert (answer.status_code, answer.headers["content-type"]) == (200, "text/html; charset=utf-8")
     assert set(answer.json()) == {"token_type", "expires_in", "access_token"}
 
 
 async def test_a_wrong_secret_is_told_with_status_200(http: httpx2.AsyncClient) -> None:
-    answer = await http.post(TOKEN, data=credentials("wrong"))
+    answer = await http.post(TOKEN_PATH, data=credentials("wrong"))
     assert (answer.status_code, answer.json()["error"]) == (200, "invalid_client")
 
 
 async def test_a_json_body_is_no_form(http: httpx2.AsyncClient) -> None:
-    assert (await http.post(TOKEN, json=credentials())).json()["error"] == "unsupported_grant_type"
-    assert (await http.get(TOKEN)).json()["error"] == "unsupported_grant_type"
+    assert (await http.post(TOKEN_PATH, json=credentials())).json()["error"] == "unsupported_grant_type"
+    assert (await http.get(TOKEN_PATH)).json()["error"] == "unsupported_grant_type"
 
 
 async def test_credentials_may_come_as_basic_authorization(http: httpx2.AsyncClient) -> None:
-    answer = await http.post(TOKEN, data={"grant_type": "client_credentials"}, auth=("esr-bridge", "invented-secret"))
+    answer = await http.post(TOKEN_PATH, data={"grant_type": "client_credentials"}, auth=("esr-bridge", "invented-secret"))
     assert "access_token" in answer.json()
 
 
@@ -132,7 +132,7 @@ async def test_a_suspended_service_account_gets_a_token_that_is_of_no_use(
     site: SandboxTotara, http: httpx2.AsyncClient
 ) -> None:
     site.settings.service_suspended = True
-    caller = Caller(http, (await http.post(TOKEN, data=credentials())).json()["access_token"])
+    caller = Caller(http, (await http.post(TOKEN_PATH, data=credentials())).json()["access_token"])
     assert await caller.refusal(USERS) == "API user is invalid."
 
 
@@ -151,10 +151,10 @@ async def test_without_its_token_a_call_fails_with_status_200(
 
 
 async def test_another_method_is_400_and_an_outage_503(site: SandboxTotara, http: httpx2.AsyncClient) -> None:
-    assert (await http.get(API)).status_code == 400
+    assert (await http.get(API_PATH)).status_code == 400
     site.settings.out = True
-    assert (await http.post(API, json={})).status_code == 503
-    assert (await http.post(TOKEN)).status_code == 503
+    assert (await http.post(API_PATH, json={})).status_code == 503
+    assert (await http.post(TOKEN_PATH)).status_code == 503
 
 
 async def test_an_error_has_its_text_beside_a_general_message(caller: Caller) -> None:
@@ -227,11 +227,11 @@ async def test_the_rate_limit_is_overshot_by_one_request_and_says_nothing_of_whe
 ) -> None:
     site.settings.points_per_minute = 9
     for status in (200, 200, 429):
-        answer = await http.post(API, json={"query": USERS}, headers=caller.headers)
+        answer = await http.post(API_PATH, json={"query": USERS}, headers=caller.headers)
         assert answer.status_code == status
     assert "retry-after" not in answer.headers
     clock.seconds += 60
-    assert (await http.post(API, json={"query": USERS}, headers=caller.headers)).status_code == 200
+    assert (await http.post(API_PATH, json={"query": USERS}, headers=caller.headers)).status_code == 200
 
 
 async def test_a_lost_reply_is_of_work_that_was_done(
@@ -239,7 +239,7 @@ async def test_a_lost_reply_is_of_work_that_was_done(
 ) -> None:
     site.settings.lose_replies = 1
     body = {"query": CREATE, "variables": {"input": person()}}
-    assert (await http.post(API, json=body, headers=caller.headers)).status_code == 504
+    assert (await http.post(API_PATH, json=body, headers=caller.headers)).status_code == 504
     assert len(site.users()) == 1
 
 

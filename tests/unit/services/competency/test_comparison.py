@@ -5,7 +5,7 @@ from datetime import date, timedelta
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.comparison.compare import Confirmed, Shown, compare
+from services.competency.comparison.compare import ConfirmedCompletion, ElementInFile, compare
 from services.competency.meaning.learning import Element
 
 FULL = 20260310_00000009
@@ -14,9 +14,9 @@ DAY, UNTIL = date(2026, 3, 3), date(2028, 3, 3)
 
 def confirmed(
     element: str = "12000101", day: date = DAY, until: date | None = UNTIL, competence: str = "100"
-) -> Confirmed:
+) -> ConfirmedCompletion:
     ends = until.isoformat() if until else ""
-    return Confirmed("9000001", f"k{element}", f"L999-{element}", competence, day.isoformat(), ends, element)
+    return ConfirmedCompletion("9000001", f"k{element}", f"L999-{element}", competence, day.isoformat(), ends, element)
 
 
 def shown(
@@ -26,13 +26,13 @@ def shown(
     competence: str = "100",
     file_no: int = FULL,
     **said: str,
-) -> Shown:
+) -> ElementInFile:
     kind = {"competency_type": "PERSONAL", "competency_name": "NHS|CSTF|Fire|"} | said
     element_of = Element(competency_element_id=element, competence_id=competence, date_from=day, date_to=until, **kind)
-    return Shown(file_no, element_of)
+    return ElementInFile(file_no, element_of)
 
 
-def kinds(said: Confirmed, *held: Shown) -> list[tuple[str, str]]:
+def kinds(said: ConfirmedCompletion, *held: ElementInFile) -> list[tuple[str, str]]:
     return [(one.kind, one.held) for one in compare([said], held, FULL)]
 
 

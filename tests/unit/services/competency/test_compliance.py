@@ -9,16 +9,16 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import ValidationError
 
-from services.competency.compliance.holdings import Holding, held_by
+from services.competency.compliance.holdings import Holding, compute_holdings
 from services.competency.compliance.requirements import EsrRequirement, Requirements
-from services.competency.compliance.staff import staff_of
-from services.competency.compliance.status import CHOICES, FOR_EVER, STATUSES, status_on
-from services.competency.compliance.targets import Target, meets
-from services.competency.domain import Known, decide
+from services.competency.compliance.staff import to_staff
+from services.competency.compliance.status import STATUS_FILTERS, NEVER_EXPIRES, STATUSES, status_on
+from services.competency.compliance.targets import Target, meets_target
+from services.competency.domain import PersonState, decide
 from services.competency.meaning.catalogue import Catalogue, Definition
-from services.people.domain import derive
+from services.people.domain import derive_person
 from shared.config.compliance import ComplianceRule, ComplianceSettings
-from shared.config.mappings import from_json
+from shared.config.mappings import mappings_from_json
 from shared.cstf import SUBJECTS, CoreSkill
 from shared.events import Job, Person
 from shared.facts import Fact, Version
@@ -37,7 +37,7 @@ DEFINITIONS = {
 }
 CATALOGUE = Catalogue(
     DEFINITIONS,
-    from_json(
+    mappings_from_json(
         {
             "mappings": [
                 {"competence_id": "1", "certification": "FIRE"},
@@ -72,7 +72,7 @@ def row(status: str, **said: str) -> Fact:
 
 
 def held(*facts: Fact, catalogue: Catalogue = CATALOGUE) -> list[Holding]:
-    return held_by(facts, catalogue, decide(Known("employee"), facts, catalogue, {}))
+    return compute_holdings(facts, catalogue, decide(PersonState("employee"), facts, catalogue, {}))
 
 
 # --- status -----------------------------------------------------------------------------------------------------
@@ -88,7 +88,7 @@ def test_each_status_begins_and_ends_on_its_day(left: int, status: str) -> None:
 
 
 def test_what_does_not_expire_is_compliant_on_every_day_and_what_was_never_achieved_is_so_on_none() -> None:
-    assert status_on(date.max, FOR_EVER) == "compliant"
+    assert status_on(date.max, NEVER_EXPIRES) == "compliant"
     assert status_on(DAY, None) == "never"
 
 
@@ -99,8 +99,8 @@ def test_as_days_pass_a_status_only_moves_towards_expired(expires: date, day: da
 
 
 def test_the_choices_of_several_statuses_are_made_of_the_single_ones() -> None:
-    assert sorted((*CHOICES["valid"], *CHOICES["lacking"])) == sorted(STATUSES) == sorted(CHOICES["all"])
-    assert set(CHOICES["due"]) < set(CHOICES["valid"])
+    assert sorted((*STATUS_FILTERS["valid"], *STATUS_FILTERS["lacking"])) == sorted(STATUSES) == sorted(STATUS_FILTERS["all"])
+    assert set(STATUS_FILTERS["due"]) < set(STATUS_FILTERS["valid"])
 
 
 # --- what a person holds ----------------------------------------------------------------------------------------
@@ -152,7 +152,7 @@ def test_training_whose_renewal_period_cannot_be_read_does_not_count_for_ever() 
         competence_id="1", competence_name=FIRE, date_from=date(2020, 1, 1), renewal_period_frequency="3",
         renewal_period_units="Y",
     )  # fmt: skip
-    by = Catalogue(DEFINITIONS | {"1": odd}, CATALOGUE.said)
+    by = Catalogue(DEFINITIONS | {"1": odd}, CATALOGUE.mapping_set)
     assert held(element("E", "1", "2015-05-01"), completion("FIRE", "2016-05-01"), catalogue=by) == []
     assert len(held(element("E", "1", "2015-05-01", "2027-05-01"), catalogue=by)) == 1
 
@@ -189,7 +189,7 @@ Record = tuple[date, date | None]
 
 def best(records: list[Record], day: date) -> date | None:
     """The best expiry by all records of a day, worked out plainly."""
-    begun = [FOR_EVER if until is None else until for start, until in records if start <= day]
+    begun = [NEVER_EXPIRES if until is None else until for start, until in records if start <= day]
     return max(begun, default=None)
 
 
@@ -294,7 +294,7 @@ def test_a_requirement_of_esr_is_about_the_closest_it_names_and_one_of_a_job_abo
     found = []
     for missing in range(5):
         said = dict(list(of.items())[missing:])
-        found.append(msgspec.convert({"competency_name": FIRE, **said}, EsrRequirement).of_whom)
+        found.append(msgspec.convert({"competency_name": FIRE, **said}, EsrRequirement).audience_trait)
     assert found == ["person:7", "position:p1", "organisation:o1", "", "everyone:"]
 
 
@@ -309,21 +309,21 @@ def test_a_level_is_met_exactly_or_by_a_higher_one_where_the_trust_says_so(
     held_level: str, wanted: str, exactly: bool, with_higher: bool
 ) -> None:
     skill, target = CoreSkill("resuscitation", held_level), Target("resuscitation", wanted)
-    assert meets(skill, target, higher_levels=False) is exactly
-    assert meets(skill, target, higher_levels=True) is with_higher
+    assert meets_target(skill, target, higher_levels=False) is exactly
+    assert meets_target(skill, target, higher_levels=True) is with_higher
 
 
 def test_another_topic_of_the_same_level_does_not_meet_a_requirement_and_another_subject_never_does() -> None:
     adult = Target("resuscitation", "2", "adult basic life support")
-    assert meets(CoreSkill("resuscitation", "2", "Adult Basic Life Support"), adult, higher_levels=False)
-    assert not meets(CoreSkill("resuscitation", "2", "Newborn Basic Life Support"), adult, higher_levels=True)
-    assert meets(CoreSkill("resuscitation", "3"), adult, higher_levels=True)
-    assert not meets(CoreSkill("fire_safety", "3"), adult, higher_levels=True)
+    assert meets_target(CoreSkill("resuscitation", "2", "Adult Basic Life Support"), adult, higher_levels=False)
+    assert not meets_target(CoreSkill("resuscitation", "2", "Newborn Basic Life Support"), adult, higher_levels=True)
+    assert meets_target(CoreSkill("resuscitation", "3"), adult, higher_levels=True)
+    assert not meets_target(CoreSkill("fire_safety", "3"), adult, higher_levels=True)
 
 
 @given(st.sampled_from(sorted(SUBJECTS.values())), st.sampled_from(["1", "2", "3", "4", "3-5", "basic"]), st.booleans())
 def test_a_competence_always_meets_its_own_subject_level_and_topic(subject: str, level: str, higher: bool) -> None:
-    assert meets(CoreSkill(subject, level, "A Topic"), Target(subject, level, "a topic"), higher_levels=higher)
+    assert meets_target(CoreSkill(subject, level, "A Topic"), Target(subject, level, "a topic"), higher_levels=higher)
 
 
 def test_a_subject_at_any_level_is_implied_by_it_at_a_level_and_a_lower_level_only_where_higher_ones_count() -> None:
@@ -350,10 +350,10 @@ def test_whoever_meets_a_target_meets_what_it_implies(
     level: str, topic: str, one_level: str, one_topic: str, other_level: str, other_topic: str, higher: bool
 ) -> None:
     one, other = Target("fire_safety", one_level, one_topic), Target("fire_safety", other_level, other_topic)
-    implies = meets(CoreSkill("fire_safety", other_level, other_topic), one, higher_levels=higher)
+    implies = meets_target(CoreSkill("fire_safety", other_level, other_topic), one, higher_levels=higher)
     skill = CoreSkill("fire_safety", level, topic)
-    if implies and meets(skill, other, higher_levels=higher):
-        assert meets(skill, one, higher_levels=higher)
+    if implies and meets_target(skill, other, higher_levels=higher):
+        assert meets_target(skill, one, higher_levels=higher)
 
 
 def test_a_target_is_told_in_words() -> None:
@@ -367,7 +367,7 @@ def test_a_target_is_told_in_words() -> None:
 
 
 def test_an_employee_has_the_traits_of_every_job() -> None:
-    told = staff_of(
+    told = to_staff(
         Person(
             person_id="7", state="employee", staff_group="Nursing", assignment_category="Permanent",
             organisation_id="O1", position_id="P1", position_name="Nurse",
@@ -382,11 +382,11 @@ def test_an_employee_has_the_traits_of_every_job() -> None:
 
 @pytest.mark.parametrize("state", ["unknown", "out_of_scope", "applicant", "leaver"])
 def test_nothing_is_required_of_who_is_not_an_employee(state: Any) -> None:
-    assert staff_of(Person(person_id="7", state=state, staff_group="Nursing")).traits == ()
+    assert to_staff(Person(person_id="7", state=state, staff_group="Nursing")).traits == ()
 
 
 def test_people_who_are_no_staff_have_the_trait_of_their_kind_only() -> None:
-    assert staff_of(Person(person_id="N-7", state="non_staff", kind="student")).traits == ("non_staff:student",)
+    assert to_staff(Person(person_id="N-7", state="non_staff", kind="student")).traits == ("non_staff:student",)
 
 
 def test_people_tell_the_category_of_the_assignment_that_stands_for_somebody() -> None:
@@ -400,7 +400,7 @@ def test_people_tell_the_category_of_the_assignment_that_stands_for_somebody() -
         Fact("991", "person", "7", "2020-01-01", "7", Version("F", 1, 2), of_person),
         Fact("991", "assignment", "8", "2020-01-01", "7", Version("F", 1, 3), of_job),
     ]
-    assert "assignment_category:fixed term temp" in staff_of(derive("7", facts, DAY).person).traits
+    assert "assignment_category:fixed term temp" in to_staff(derive_person("7", facts, DAY).person).traits
 
 
 # --- bridge.yaml ------------------------------------------------------------------------------------------------

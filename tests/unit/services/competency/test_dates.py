@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.domain import Catalogue, Decision, Definition, Known, decide
-from shared.config.mappings import Dates, MappingSet, Renewal, Row
+from services.competency.domain import Catalogue, Decision, Definition, PersonState, decide
+from shared.config.mappings import DateRules, MappingSet, Renewal, MappingRow
 from shared.facts import Fact, Version
 
 FIRE = "3100006"
@@ -22,15 +22,15 @@ YEARLY = Definition(
     renewal_period_units="Year",
 )
 TODAY = date(2026, 3, 10)
-STAFF = Known("employee", "2020-01-01")
+STAFF = PersonState("employee", "2020-01-01")
 ANNUAL = Renewal(certification="FIRE", method="completion", active="1 year", window="2 months")
 
 Identity = tuple[str, str]
 
 
 def said(*renewals: Renewal, row: Mapping[str, Any] | None = None, **dates: Any) -> Catalogue:
-    one = Row.model_validate({"competence_id": FIRE, "certification": "FIRE"} | dict(row or {}))
-    return Catalogue({FIRE: YEARLY}, MappingSet(mappings=(one,), dates=Dates(**dates), renewals=renewals))
+    one = MappingRow.model_validate({"competence_id": FIRE, "certification": "FIRE"} | dict(row or {}))
+    return Catalogue({FIRE: YEARLY}, MappingSet(mappings=(one,), dates=DateRules(**dates), renewals=renewals))
 
 
 def element(day: str, until: str = "", key: str = "1") -> Fact:
@@ -156,7 +156,7 @@ def test_a_history_row_that_appears_when_the_window_opens_is_no_new_completion()
 
 
 def two_certifications(*facts: Fact, before: Mapping[Identity, Decision] | None = None) -> Any:
-    rows = tuple(Row(competence_id=FIRE, certification=name) for name in ("FIRE", "DRILL"))
+    rows = tuple(MappingRow(competence_id=FIRE, certification=name) for name in ("FIRE", "DRILL"))
     return decided(*facts, by=Catalogue({FIRE: YEARLY}, MappingSet(mappings=rows)), before=before)
 
 

@@ -9,11 +9,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.announce import announce, fate_of
+from services.competency.announce import publish_decision, line_outcome
 from services.competency.domain import Catalogue, Completion, Decision, Definition, decide
 from shared import config, events
 from shared.accounting import Fate
-from shared.db.unit import Unit
+from shared.db.unit import UnitOfWork
 from shared.events import Cause
 from shared.facts import Fact, Version
 
@@ -214,7 +214,7 @@ def test_the_day_of_a_completion_is_the_day_in_london(at: str, day: str) -> None
 
 def test_a_completion_without_offset_is_uk_local_time_already() -> None:
     read = msgspec.convert(completion(at="2026-06-01T23:30:00").data, Completion)
-    assert (read.moment, read.day) == (datetime(2026, 6, 1, 23, 30), date(2026, 6, 1))  # noqa: DTZ001 - naive
+    assert (read.local_time, read.day) == (datetime(2026, 6, 1, 23, 30), date(2026, 6, 1))  # noqa: DTZ001 - naive
 
 
 # Nothing is said twice
@@ -365,8 +365,8 @@ CAUSE = Cause("feed", "A.DAT", 1)
 
 def told(decision: Decision | None, before: Decision | None = None, revision: int = 1) -> list[events.Event]:
     """Return the events that a decision is announced by."""
-    unit = Unit(None, 0)  # type: ignore[arg-type] # nothing is written here
-    announce(unit, ("999", "9000001"), decision, before, revision, CAUSE)
+    unit = UnitOfWork(None, 0)  # type: ignore[arg-type] # nothing is written here
+    publish_decision(unit, ("999", "9000001"), decision, before, revision, CAUSE)
     return [events.decode(message.type, message.body) for message in unit.messages]
 
 
@@ -438,9 +438,9 @@ def test_an_achievement_that_esr_turns_into_a_mere_plan_is_announced_as_withdraw
 
 def test_saying_it_again_is_recognisably_the_same_event_and_a_new_revision_is_not() -> None:
     decision = only(decided(element()))
-    unit = Unit(None, 0)  # type: ignore[arg-type] # nothing is written here
+    unit = UnitOfWork(None, 0)  # type: ignore[arg-type] # nothing is written here
     for revision in (1, 1, 2):
-        announce(unit, ("999", "9000001"), decision, None, revision, CAUSE)
+        publish_decision(unit, ("999", "9000001"), decision, None, revision, CAUSE)
     first, again, newer = (message.message_id for message in unit.messages)
     assert first == again != newer
 
@@ -457,12 +457,12 @@ def test_saying_it_again_is_recognisably_the_same_event_and_a_new_revision_is_no
     ],
 )
 def test_the_fate_of_a_line_follows_from_the_decision(found: dict[Identity, Decision], fate: Fate | None) -> None:
-    assert fate_of(only(found)) is fate
+    assert line_outcome(only(found)) is fate
 
 
 def test_a_line_about_what_esr_holds_is_ignored_by_that_rule() -> None:
     found = decided(element(), completion())
-    assert fate_of(next(one for one in found.values() if one.source == "lms")) is Fate.IGNORED_HELD_BY_ESR
+    assert line_outcome(next(one for one in found.values() if one.source == "lms")) is Fate.IGNORED_HELD_BY_ESR
 
 
 @pytest.mark.parametrize(

@@ -8,10 +8,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from sandbox.catalogue import COMPETENCES
-from services.competency.mappings.fitting import Fitting, Offer
-from services.competency.mappings.proposal import proposal_of
+from services.competency.mappings.fitting import CertificationMatcher, CertificationOption
+from services.competency.mappings.proposal import build_proposal
 from services.competency.meaning.catalogue import Catalogue, Definition
-from shared.config.mappings import from_json
+from shared.config.mappings import mappings_from_json
 from shared.events import ListedCertification
 
 TODAY: Final = date(2026, 3, 3)
@@ -28,9 +28,9 @@ def title(name: str) -> str:
     return name.split("|")[2]
 
 
-def fit(competence_id: str, *offers: Offer) -> tuple[str, bool, str]:
+def fit(competence_id: str, *offers: CertificationOption) -> tuple[str, bool, str]:
     (definition,) = [one for one in DEFINED if one.competence_id == competence_id]
-    found = Fitting(offers, DEFINED).of(definition)
+    found = CertificationMatcher(offers, DEFINED).best_match(definition)
     return found.certification, found.sure, found.reason
 
 
@@ -38,10 +38,10 @@ def fit(competence_id: str, *offers: Offer) -> tuple[str, bool, str]:
 def test_a_whole_trust_is_proposed_by_names_and_also_by_id_numbers_alone(named: bool) -> None:
     there = [one for one in COMPETENCES if one.certification]
     offers = [
-        Offer(one.certification or "", *((title(one.name), f"{one.months} month") if named else ())) for one in there
+        CertificationOption(one.certification or "", *((title(one.name), f"{one.months} month") if named else ())) for one in there
     ]
-    fitting = Fitting(offers, DEFINED)
-    found = {one.competence_id: fitting.of(one) for one in DEFINED}
+    fitting = CertificationMatcher(offers, DEFINED)
+    found = {one.competence_id: fitting.best_match(one) for one in DEFINED}
     assert {key: one.certification for key, one in found.items() if one.sure} == {
         one.competence_id: one.certification for one in there
     }
@@ -50,15 +50,15 @@ def test_a_whole_trust_is_proposed_by_names_and_also_by_id_numbers_alone(named: 
 @pytest.mark.parametrize(
     ("competence_id", "offer", "reason"),
     [
-        (FIRE, Offer("X", "Fire training", "24 month"), "The same subject and period"),
-        (SGA1, Offer("X", "Safeguarding Adults L1", "3 year"), "The same subject, level and period"),
-        (SGA1, Offer("SGA1"), "The same subject and level"),
-        (BLS_ADULT, Offer("X", "BLS adult, level 2", "1 year"), "The same subject, level and period"),
-        (PREVENT_HIGH, Offer("X", "Prevent (WRAP) Level 3", "3 year"), "for some of these levels"),
-        (GASES, Offer("X", "ward medical gases", "2 year"), "The same name"),
+        (FIRE, CertificationOption("X", "Fire training", "24 month"), "The same subject and period"),
+        (SGA1, CertificationOption("X", "Safeguarding Adults L1", "3 year"), "The same subject, level and period"),
+        (SGA1, CertificationOption("SGA1"), "The same subject and level"),
+        (BLS_ADULT, CertificationOption("X", "BLS adult, level 2", "1 year"), "The same subject, level and period"),
+        (PREVENT_HIGH, CertificationOption("X", "Prevent (WRAP) Level 3", "3 year"), "for some of these levels"),
+        (GASES, CertificationOption("X", "ward medical gases", "2 year"), "The same name"),
     ],
 )
-def test_what_people_call_a_certification_is_understood(competence_id: str, offer: Offer, reason: str) -> None:
+def test_what_people_call_a_certification_is_understood(competence_id: str, offer: CertificationOption, reason: str) -> None:
     name, sure, said = fit(competence_id, offer)
     assert (name, sure, reason in said) == ("X" if offer.name else offer.idnumber, True, True), said
 
@@ -66,29 +66,29 @@ def test_what_people_call_a_certification_is_understood(competence_id: str, offe
 @pytest.mark.parametrize(
     ("competence_id", "offers", "name", "reason"),
     [
-        (FIRE, [Offer("X", "Fire", "1 year")], "X", "the LMS renews it after 1 year, ESR after 2 years"),
-        (SGC1, [Offer("X", "Child protection for safeguarding", "3 year")], "X", "the name tells no level"),
-        (BLS_ADULT, [Offer("X", "Resuscitation Level 2", "1 year")], "X", "does not say which kind"),
-        (CONFLICT, [Offer("A", "Conflict A"), Offer("B", "Conflict B")], "", "2 certifications fit: choose one"),
-        (RESUS1, [Offer("X", "Resuscitation Level 2", "1 year")], "", "no certification whose name fits"),
-        (BLS_ADULT, [Offer("X", "Paediatric life support L2")], "", "no certification whose name fits"),
-        (FIRE, [Offer("X", "Mental Health Act")], "", "no certification whose name fits"),
-        (GASES, [Offer("X", "Gases")], "", "no certification whose name fits"),
+        (FIRE, [CertificationOption("X", "Fire", "1 year")], "X", "the LMS renews it after 1 year, ESR after 2 years"),
+        (SGC1, [CertificationOption("X", "Child protection for safeguarding", "3 year")], "X", "the name tells no level"),
+        (BLS_ADULT, [CertificationOption("X", "Resuscitation Level 2", "1 year")], "X", "does not say which kind"),
+        (CONFLICT, [CertificationOption("A", "Conflict A"), CertificationOption("B", "Conflict B")], "", "2 certifications fit: choose one"),
+        (RESUS1, [CertificationOption("X", "Resuscitation Level 2", "1 year")], "", "no certification whose name fits"),
+        (BLS_ADULT, [CertificationOption("X", "Paediatric life support L2")], "", "no certification whose name fits"),
+        (FIRE, [CertificationOption("X", "Mental Health Act")], "", "no certification whose name fits"),
+        (GASES, [CertificationOption("X", "Gases")], "", "no certification whose name fits"),
     ],
 )
 def test_what_is_not_certain_is_left_to_a_person_with_the_reason(
-    competence_id: str, offers: list[Offer], name: str, reason: str
+    competence_id: str, offers: list[CertificationOption], name: str, reason: str
 ) -> None:
     found, sure, said = fit(competence_id, *offers)
     assert (found, sure, reason in said) == (name, False, True), said
 
 
-@given(st.lists(st.builds(Offer, st.text(min_size=1), st.text(), st.text() | st.just("3 year")), max_size=5))
-def test_whatever_certifications_are_called_a_proposal_names_one_of_them_or_none(offers: list[Offer]) -> None:
-    fitting = Fitting(offers, DEFINED)
+@given(st.lists(st.builds(CertificationOption, st.text(min_size=1), st.text(), st.text() | st.just("3 year")), max_size=5))
+def test_whatever_certifications_are_called_a_proposal_names_one_of_them_or_none(offers: list[CertificationOption]) -> None:
+    fitting = CertificationMatcher(offers, DEFINED)
     names = {"", *(one.idnumber for one in offers)}
     for one in DEFINED:
-        found = fitting.of(one)
+        found = fitting.best_match(one)
         assert {found.certification, *found.others} <= names
         assert found.certification or not found.sure
 
@@ -98,12 +98,12 @@ def catalogue(*mapped: dict[str, str], listed: bool = True) -> Catalogue:
     ended = Definition(competence_id="1", competence_name="NHS|CSTF|Fire Safety - 1 Year|", date_from=date(2010, 1, 1),
                        date_to=date(2019, 12, 31))  # fmt: skip
     known = {one.competence_id: one for one in (*DEFINED, ended)}
-    return Catalogue(known, from_json({"mappings": mapped}), lms)
+    return Catalogue(known, mappings_from_json({"mappings": mapped}), lms)
 
 
 def test_a_proposal_leaves_out_what_is_mapped_what_has_ended_and_what_nobody_holds() -> None:
     mapped = catalogue({"competence_id": SGA1, "certification": "SGA"})
-    said = proposal_of(mapped, [], {GASES: 3}, TODAY)
+    said = build_proposal(mapped, [], {GASES: 3}, TODAY)
     ids = [one["competence_id"] for one in said["competences"]]
     assert (len(ids), SGA1 in ids, "1" in ids, ids[-1]) == (20, False, False, GASES)
     (fire,) = [one for one in said["competences"] if one["competence_id"] == FIRE]
@@ -114,11 +114,11 @@ def test_a_proposal_leaves_out_what_is_mapped_what_has_ended_and_what_nobody_hol
 
 def test_what_esr_has_ended_is_proposed_for_the_lms_alone_as_long_as_people_hold_it() -> None:
     (fire,) = [
-        one for one in proposal_of(catalogue(), [], {"1": 7}, TODAY)["competences"] if one["competence_id"] == "1"
+        one for one in build_proposal(catalogue(), [], {"1": 7}, TODAY)["competences"] if one["competence_id"] == "1"
     ]
     assert (fire["ended"], fire["direction"], fire["people"]) == (True, "to-lms", 7)
 
 
 def test_where_the_lms_lists_nothing_the_certifications_that_are_known_are_proposed() -> None:
-    said = proposal_of(catalogue({"competence_id": SGA1, "certification": "SGA"}, listed=False), ["FIRE-2Y"], {}, TODAY)
+    said = build_proposal(catalogue({"competence_id": SGA1, "certification": "SGA"}, listed=False), ["FIRE-2Y"], {}, TODAY)
     assert (said["listed"], [one["idnumber"] for one in said["certifications"]]) == (False, ["FIRE-2Y", "SGA"])

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.domain import Catalogue, Decision, Definition, Known, decide
-from shared.config.mappings import from_json
+from services.competency.domain import Catalogue, Decision, Definition, PersonState, decide
+from shared.config.mappings import mappings_from_json
 from shared.facts import Fact, Version
 
 Identity = tuple[str, str]
@@ -21,7 +21,7 @@ NAMES = {
     COOKING: "999|LOCAL|Cooking|",
 }
 DAY = "2026-03-03"
-HERE = Known("employee", "2026-01-01")
+HERE = PersonState("employee", "2026-01-01")
 
 
 def row(competence_id: str, certification: str, direction: str = "both", **said: Any) -> dict[str, Any]:
@@ -40,7 +40,7 @@ def mapped(
         )
         for key, name in names.items()
     }
-    return Catalogue(known, from_json({"mappings": rows, **said}))
+    return Catalogue(known, mappings_from_json({"mappings": rows, **said}))
 
 
 def achieved(competence_id: str = FIRE, day: str = DAY, key: str = "7", **said: str) -> Fact:
@@ -68,7 +68,7 @@ def completed(certification: str = "FIRE", day: str = DAY) -> Fact:
 
 
 def decided(
-    by: Catalogue, *facts: Fact, known: Known = HERE, before: Mapping[Identity, Decision] | None = None
+    by: Catalogue, *facts: Fact, known: PersonState = HERE, before: Mapping[Identity, Decision] | None = None
 ) -> dict[Identity, Decision]:
     return decide(known, facts, by, before or {})
 
@@ -164,11 +164,11 @@ def test_achievements_of_an_ended_version_go_on_counting_in_the_lms() -> None:
         (HERE, "2025-12-31", "2025-12-31T10:00:00", "brought_before_hire"),
         (HERE, "2025-12-31", "", "brought_before_hire"),
         (HERE, "2025-12-31", "2026-01-01T08:00:00", "brought_after_hire"),
-        (Known("applicant"), "2025-12-31", "", "brought_before_hire"),
-        (Known("employee"), "2025-12-31", "", "own"),
+        (PersonState("applicant"), "2025-12-31", "", "brought_before_hire"),
+        (PersonState("employee"), "2025-12-31", "", "own"),
     ],
 )
-def test_learning_is_accepted_by_where_it_comes_from(known: Known, day: str, written: str, source: str) -> None:
+def test_learning_is_accepted_by_where_it_comes_from(known: PersonState, day: str, written: str, source: str) -> None:
     for one in ("own", "brought_before_hire", "brought_after_hire"):
         by = mapped(row(FIRE, "FIRE"), accept=[{"sources": [one]}])
         (found,) = decided(by, achieved(day=day, last_update=written), known=known).values()
@@ -235,8 +235,8 @@ def test_what_was_completed_before_a_new_version_of_a_competence_began_is_told_a
     both = {"mappings": [row(FIRE, "FIRE"), row(NEWER, "FIRE")]}
     by_name = {"mappings": [{"competence": NAMES[FIRE], "certification": "FIRE"}]}
     for said_now in (both, by_name):
-        before = decided(Catalogue({FIRE: old}, from_json(said_now)), completed())
-        now = Catalogue({FIRE: old, NEWER: new}, from_json(said_now))
+        before = decided(Catalogue({FIRE: old}, mappings_from_json(said_now)), completed())
+        now = Catalogue({FIRE: old, NEWER: new}, mappings_from_json(said_now))
         assert said(decided(now, completed())) == {("to_esr", FIRE, "FIRE")}
         told = decided(now, completed(), before=before)
         assert {one.competence_id for one in told.values() if one.verdict == "to_esr"} == {FIRE}

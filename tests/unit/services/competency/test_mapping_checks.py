@@ -5,11 +5,11 @@ from typing import Any
 
 import pytest
 
-from services.competency.mappings.checking import Finding, check
+from services.competency.mappings.checking import MappingFinding, validate_mappings
 from services.competency.mappings.preview import changed_rows
-from services.competency.mappings.proposing import propose
+from services.competency.mappings.proposing import propose_successors
 from services.competency.meaning.catalogue import Catalogue, Definition
-from shared.config.mappings import MappingSet, Row, from_json
+from shared.config.mappings import MappingSet, MappingRow, mappings_from_json
 from shared.events import ListedCertification
 
 TODAY = date(2026, 3, 3)
@@ -37,11 +37,11 @@ def catalogue(
     *rows: dict[str, Any], known: list[Definition] = KNOWN, listed: list[ListedCertification] | None = None, **said: Any
 ) -> Catalogue:
     lms = None if listed is None else {one.idnumber: one for one in listed}
-    return Catalogue({one.competence_id: one for one in known}, from_json({"mappings": rows, **said}), lms)
+    return Catalogue({one.competence_id: one for one in known}, mappings_from_json({"mappings": rows, **said}), lms)
 
 
 def found(*rows: dict[str, Any], **said: Any) -> list[tuple[str, tuple[int, ...]]]:
-    return [(str(one.code), one.rows) for one in check(catalogue(*rows, **said), TODAY)]
+    return [(str(one.code), one.rows) for one in validate_mappings(catalogue(*rows, **said), TODAY)]
 
 
 COVERED = (row(FIRE, "FIRE"), row(SAFE, "SGA"))
@@ -79,8 +79,8 @@ def test_a_certification_that_is_gone_may_stand_in_mappings_that_have_ended() ->
 def test_renewals_are_what_the_mappings_say_or_else_what_the_lms_lists() -> None:
     yearly = [{"certification": "FIRE", "method": "completion", "active": "1 year", "window": "3 months"}]
     known = catalogue(*COVERED, listed=[listed("FIRE"), listed("SGA")], renewals=yearly)
-    assert [str(known.renewal(name).method) for name in ("FIRE", "SGA")] == ["completion", "expiry"]
-    assert known.renewal("MOVING") is None
+    assert [str(known.renewal_for(name).method) for name in ("FIRE", "SGA")] == ["completion", "expiry"]
+    assert known.renewal_for("MOVING") is None
 
 
 def test_an_id_that_esr_never_sent_is_an_error() -> None:
@@ -149,7 +149,7 @@ def test_a_competence_that_esr_is_not_told_of_is_warned_of_until_it_is_on_the_tr
 
 
 def test_errors_come_first_and_each_finding_says_what_to_do() -> None:
-    told = [one.as_json() for one in check(catalogue(row("777", "X")), TODAY)]
+    told = [one.as_json() for one in validate_mappings(catalogue(row("777", "X")), TODAY)]
     assert [one["level"] for one in told] == ["error", "warning", "warning", "warning", "warning"]
     assert all(one["sentence"].endswith(".") for one in told)
 
@@ -160,8 +160,8 @@ def test_errors_come_first_and_each_finding_says_what_to_do() -> None:
 ENDED = [defined(FIRE, KNOWN[0].competence_name, end="2026-03-31"), *VERSIONS[1:]]
 
 
-def proposed(*rows: dict[str, Any], known: list[Definition] = ENDED, **said: Any) -> tuple[tuple[Row, ...], str]:
-    content, why = propose(catalogue(*rows, known=known, **said))
+def proposed(*rows: dict[str, Any], known: list[Definition] = ENDED, **said: Any) -> tuple[tuple[MappingRow, ...], str]:
+    content, why = propose_successors(catalogue(*rows, known=known, **said))
     return content.mappings, why
 
 
@@ -178,10 +178,10 @@ def test_a_successor_is_proposed_when_esr_ends_a_definition_and_starts_another()
 
 
 def test_what_is_proposed_passes_the_check_and_proposes_nothing_more() -> None:
-    content, _ = propose(catalogue(*COVERED, known=ENDED))
+    content, _ = propose_successors(catalogue(*COVERED, known=ENDED))
     after = Catalogue({one.competence_id: one for one in ENDED}, content)
-    assert check(after, TODAY) == []
-    assert propose(after)[1] == ""
+    assert validate_mappings(after, TODAY) == []
+    assert propose_successors(after)[1] == ""
 
 
 def test_a_successor_that_is_not_mapped_yet_is_warned_of() -> None:
@@ -212,14 +212,14 @@ def test_a_successor_of_the_same_name_is_known_where_the_mapping_is_by_name() ->
 
 
 def test_only_mappings_that_differ_are_looked_at_unless_acceptance_does() -> None:
-    one, other = from_json({"mappings": COVERED}), from_json({"mappings": [COVERED[0], row(SAFE, "OTHER")]})
+    one, other = mappings_from_json({"mappings": COVERED}), mappings_from_json({"mappings": [COVERED[0], row(SAFE, "OTHER")]})
     assert {row.certification for row in changed_rows(one, other)} == {"SGA", "OTHER"}
-    stricter = MappingSet(mappings=one.mappings, accept=from_json({"accept": [{"sources": ["own"]}]}).accept)
+    stricter = MappingSet(mappings=one.mappings, accept=mappings_from_json({"accept": [{"sources": ["own"]}]}).accept)
     assert {row.certification for row in changed_rows(one, stricter)} == {"FIRE", "SGA"}
 
 
 def test_a_finding_forbids_when_it_is_an_error() -> None:
-    (first, *rest) = check(catalogue(row("777", "X")), TODAY)
-    assert isinstance(first, Finding)
-    assert first.forbids
-    assert not any(one.forbids for one in rest)
+    (first, *rest) = validate_mappings(catalogue(row("777", "X")), TODAY)
+    assert isinstance(first, MappingFinding)
+    assert first.is_error
+    assert not any(one.is_error for one in rest)

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.confirmations.deadlines import due_at, overdue_upto
+from services.confirmations.deadlines import due_at, latest_overdue_day
 from shared.clock import LONDON
 from shared.config import WEEKDAYS, FileCalendar
 
@@ -50,13 +50,13 @@ def test_a_latest_time_within_the_hour_of_a_clock_change_happens_once(sent: date
 
 def test_without_a_day_that_has_a_file_nothing_is_ever_due() -> None:
     assert due_at(FileCalendar(days=()), 1, FRIDAY) is None
-    assert overdue_upto(FileCalendar(days=()), 1, datetime(2030, 1, 1, tzinfo=UTC)) is None
+    assert latest_overdue_day(FileCalendar(days=()), 1, datetime(2030, 1, 1, tzinfo=UTC)) is None
 
 
 def test_what_is_due_at_this_very_moment_is_overdue() -> None:
     due = datetime(2026, 3, 7, 10, tzinfo=UTC)
-    assert overdue_upto(DAILY, 1, due) == FRIDAY
-    assert overdue_upto(DAILY, 1, due - timedelta(seconds=1)) == FRIDAY - timedelta(days=1)
+    assert latest_overdue_day(DAILY, 1, due) == FRIDAY
+    assert latest_overdue_day(DAILY, 1, due - timedelta(seconds=1)) == FRIDAY - timedelta(days=1)
 
 
 @given(calendars, st.integers(1, 31), days, st.integers(0, 86399))
@@ -64,7 +64,7 @@ def test_a_day_is_overdue_exactly_when_its_deadline_has_passed(
     calendar: FileCalendar, answer_days: int, day: date, seconds: int
 ) -> None:
     now = (datetime.combine(day, datetime.min.time(), UTC) + timedelta(seconds=seconds)).astimezone(LONDON)
-    newest = overdue_upto(calendar, answer_days, now)
+    newest = latest_overdue_day(calendar, answer_days, now)
     assert newest is not None
     for offset in range(-3, 50):
         sent = newest + timedelta(days=offset)

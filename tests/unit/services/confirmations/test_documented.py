@@ -8,7 +8,7 @@ from typing import Any, get_args
 import yaml
 
 from shared.answers.remedies import Remedy
-from shared.answers.words import OURS, REMEDIES, about
+from shared.answers.words import OUTBOUND_ADVICE, NEXT_STEPS, describe_code
 from shared.codes import ConfirmationCode
 from shared.esr.faults import FileCode, RecordCode
 from shared.metrics.registry import Metrics
@@ -34,7 +34,7 @@ def rows(first: str) -> list[list[str]]:
 
 
 def test_the_page_tells_of_every_refusal_what_it_means_what_to_do_and_what_follows() -> None:
-    told = [about(code) for code in REFUSALS]
+    told = [describe_code(code) for code in REFUSALS]
     assert rows("[BRF]") == [[one["code"], one["meaning"], one["advice"], one["next"]] for one in told]
 
 
@@ -43,15 +43,15 @@ def test_the_page_tells_of_everything_odd_what_it_means_and_what_to_do() -> None
 
 
 def test_each_remedy_has_plain_words_on_the_page() -> None:
-    assert set(REMEDIES) == set(get_args(Remedy))
-    assert [remedy for remedy, words in REMEDIES.items() if f"| `{remedy}` | {words} |" not in PAGE] == []
-    assert {about(code)["remedy"] for code in REFUSALS} <= set(REMEDIES)
+    assert set(NEXT_STEPS) == set(get_args(Remedy))
+    assert [remedy for remedy, words in NEXT_STEPS.items() if f"| `{remedy}` | {words} |" not in PAGE] == []
+    assert {describe_code(code)["remedy"] for code in REFUSALS} <= set(NEXT_STEPS)
 
 
 def test_advice_of_our_own_files_is_for_codes_there_are_and_a_strange_code_is_for_an_operator() -> None:
-    assert [code for code in OURS if code not in [*RecordCode, *FileCode]] == []
-    assert about("Z999")["remedy"] == "operator"
-    assert about("C101") == {
+    assert [code for code in OUTBOUND_ADVICE if code not in [*RecordCode, *FileCode]] == []
+    assert describe_code("Z999")["remedy"] == "operator"
+    assert describe_code("C101") == {
         "code": "C101", "meaning": ConfirmationCode.C101.meaning, "advice": ConfirmationCode.C101.advice
     }  # fmt: skip
 

@@ -4,23 +4,23 @@ from collections.abc import Callable
 
 import pytest
 
-from services.console.domain import DeadLetterError, Letter, check_discard, check_edit, check_replay
+from services.console.domain import DeadLetterError, DeadLetter, check_discard, check_edit, check_replay
 
 ACTIONS = [(check_replay, "replayed"), (check_discard, "discarded"), (check_edit, "edited")]
 
 
 @pytest.mark.parametrize(("check", "verb"), ACTIONS)
-def test_an_open_letter_may_be_replayed_discarded_and_edited(check: Callable[[Letter], None], verb: str) -> None:
+def test_an_open_letter_may_be_replayed_discarded_and_edited(check: Callable[[DeadLetter], None], verb: str) -> None:
     assert verb
-    check(Letter("abc", "open", 3))
+    check(DeadLetter("abc", "open", 3))
 
 
 @pytest.mark.parametrize(
-    "letter", [Letter("abc", "replayed", 1), Letter("abc", "resolved", 1), Letter("abc", "discarded", 0)]
+    "letter", [DeadLetter("abc", "replayed", 1), DeadLetter("abc", "resolved", 1), DeadLetter("abc", "discarded", 0)]
 )
 @pytest.mark.parametrize(("check", "verb"), ACTIONS)
 def test_a_letter_that_is_not_open_is_left_alone_and_the_refusal_says_why(
-    check: Callable[[Letter], None], verb: str, letter: Letter
+    check: Callable[[DeadLetter], None], verb: str, letter: DeadLetter
 ) -> None:
     with pytest.raises(DeadLetterError) as refused:
         check(letter)

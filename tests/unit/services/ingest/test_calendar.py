@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.ingest.arrival.calendar import Alarm, Arrival, look
+from services.ingest.arrival.calendar import CalendarAlarm, FeedArrival, find_alarms
 from shared.config import FileCalendar
 
 CALENDAR = FileCalendar()
@@ -17,13 +17,13 @@ def at(day: int, hour: int = 0, minute: int = 0) -> datetime:
     return datetime(2026, 3, day, hour, minute)  # noqa: DTZ001
 
 
-def came(day: int, received: datetime | None = None) -> Arrival:
+def came(day: int, received: datetime | None = None) -> FeedArrival:
     on = date(2026, 3, day)
-    return Arrival(f"CSC {on}", int(f"{on:%Y%m%d}") * 10**8 + day, on, received or at(day, 3, 15))
+    return FeedArrival(f"CSC {on}", int(f"{on:%Y%m%d}") * 10**8 + day, on, received or at(day, 3, 15))
 
 
-def alarms(now: datetime, *arrivals: Arrival, calendar: FileCalendar = CALENDAR) -> list[tuple[str, str]]:
-    return [(one.kind, one.subject) for one in look(calendar, arrivals, START, now)]
+def alarms(now: datetime, *arrivals: FeedArrival, calendar: FileCalendar = CALENDAR) -> list[tuple[str, str]]:
+    return [(one.kind, one.subject) for one in find_alarms(calendar, arrivals, START, now)]
 
 
 def test_files_that_come_day_by_day_raise_no_alarm() -> None:
@@ -36,8 +36,8 @@ def test_a_file_is_late_once_its_hour_has_passed_and_not_before() -> None:
 
 
 def test_a_late_alarm_names_the_last_file_that_came() -> None:
-    assert look(CALENDAR, [came(2)], START, at(3, 10)) == [
-        Alarm("late", "2026-03-03", came(2).name, came(2).number),
+    assert find_alarms(CALENDAR, [came(2)], START, at(3, 10)) == [
+        CalendarAlarm("late", "2026-03-03", came(2).name, came(2).number),
     ]
 
 
@@ -67,8 +67,8 @@ def test_three_days_without_any_file_are_silence() -> None:
 
 
 def test_silence_counts_its_days_and_stays_one_alarm_until_a_file_comes() -> None:
-    silent = [one for one in look(CALENDAR, [came(2)], START, at(7, 4)) if one.kind == "silent"]
-    assert silent == [Alarm("silent", "2026-03-02T03:15:00", came(2).name, came(2).number, days=5)]
+    silent = [one for one in find_alarms(CALENDAR, [came(2)], START, at(7, 4)) if one.kind == "silent"]
+    assert silent == [CalendarAlarm("silent", "2026-03-02T03:15:00", came(2).name, came(2).number, days=5)]
     assert [one for one in alarms(at(7, 4), came(2), came(7)) if one[0] == "silent"] == []
 
 
@@ -96,6 +96,6 @@ def test_alarms_do_not_depend_on_the_order_of_arrivals_and_each_has_its_own_subj
     days: set[int], day: int, hour: int
 ) -> None:
     arrivals = [came(one) for one in sorted(days)]
-    found = look(CALENDAR, arrivals, START, at(day, hour))
-    assert found == look(CALENDAR, arrivals[::-1], START, at(day, hour))
+    found = find_alarms(CALENDAR, arrivals, START, at(day, hour))
+    assert found == find_alarms(CALENDAR, arrivals[::-1], START, at(day, hour))
     assert len({(one.kind, one.subject) for one in found}) == len(found)

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from services.ingest.towards_esr.details import Detail, details, verdict, writable
+from services.ingest.towards_esr.details import ConfirmationDetail, build_details, record_result, sanitise_text
 from shared.accounting import Fate
 from shared.esr import RecordCode, load_profile
 from shared.esr.faults import Fault
@@ -26,9 +26,9 @@ def told(
     *records: Record,
     fates: Mapping[int, Fate],
     codes: Mapping[int, str] | None = None,
-    detail: Detail = "exceptions_only",
+    detail: ConfirmationDetail = "exceptions_only",
 ) -> list[dict[str, str]]:
-    found = details(PROFILE, records, lambda line: fates.get(line, Fate.APPLIED), codes or {}, detail)
+    found = build_details(PROFILE, records, lambda line: fates.get(line, Fate.APPLIED), codes or {}, detail)
     return [columns for _, columns in found]
 
 
@@ -60,26 +60,26 @@ def test_a_record_whose_person_is_unknown_is_reported_as_in_the_published_sample
     ],
 )
 def test_every_reason_to_park_has_its_code(fate: Fate, code: str) -> None:
-    said = verdict(record(), fate, "")
+    said = record_result(record(), fate, "")
     assert (said.failed, said.kind, said.code) == (True, "ERROR", code)
 
 
 def test_a_record_that_broke_a_rule_of_form_is_reported_with_that_rule() -> None:
-    said = verdict(record(UNLISTED, LONG), Fate.DEAD_LETTERED, "")
+    said = record_result(record(UNLISTED, LONG), Fate.DEAD_LETTERED, "")
     assert (said.failed, said.code, said.text) == (True, "R102", LONG.text)
 
 
 def test_a_record_that_its_owner_gave_up_is_reported_with_the_owners_code() -> None:
-    assert verdict(record(), Fate.DEAD_LETTERED, "R902").code == "R902"
+    assert record_result(record(), Fate.DEAD_LETTERED, "R902").code == "R902"
 
 
 @pytest.mark.parametrize("code", ["", "BROKER_DELIVERY_LIMIT", "SOMETHING_NEW"])
 def test_a_code_that_esr_could_not_read_is_reported_as_unexpected(code: str) -> None:
-    assert verdict(record(), Fate.DEAD_LETTERED, code).code == "UNEXPECTED"
+    assert record_result(record(), Fate.DEAD_LETTERED, code).code == "UNEXPECTED"
 
 
 def test_a_record_that_was_mended_and_applied_is_no_failure_any_more() -> None:
-    assert not verdict(record(LONG), Fate.APPLIED, "R902").failed
+    assert not record_result(record(LONG), Fate.APPLIED, "R902").failed
 
 
 def test_a_warning_is_told_of_a_record_that_was_taken() -> None:
@@ -109,6 +109,6 @@ def test_whatever_a_record_holds_what_is_said_of_it_can_be_written(key: str, fat
 
 @given(st.text())
 def test_a_text_made_writable_holds_nothing_that_no_file_could_carry(value: str) -> None:
-    safe = writable(PROFILE, value)
+    safe = sanitise_text(PROFILE, value)
     assert not set(safe) & set("~\0\r\n\ufffd")
     assert safe.encode("iso-8859-1").decode("iso-8859-1") == safe

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.ingest.domain import FEED, LMS, Absence, File, Policy, Ruling, repeats, rule, snapshot_moment
+from services.ingest.domain import FEED_STREAM, LMS_STREAM, AbsenceCount, StreamFile, AdmissionPolicy, AdmissionDecision, is_repeat_full_file, decide_admissions, next_snapshot_time
 from shared.choices import FileStatus
 
 CMC = "cmc"
@@ -29,10 +29,10 @@ def file(
     code: str = "",
     day: date | None = None,
     sha: str = "a",
-) -> File:
+) -> StreamFile:
     """Return file ``seq`` of a feed in which a file comes each day and each window begins where the last ended."""
     on = day or FIRST + timedelta(days=seq - 1)
-    return File(
+    return StreamFile(
         name=f"CS_999_CST_CSC_{on:%Y%m%d}_{seq:08d}.DAT",
         sha256=sha,
         number=int(f"{on:%Y%m%d}{seq:08d}"),
@@ -45,15 +45,15 @@ def file(
     )
 
 
-def full(seq: int = 1, status: FileStatus = "complete") -> File:
+def full(seq: int = 1, status: FileStatus = "complete") -> StreamFile:
     return file(seq, status, mode="full")
 
 
-def ruled(*files: File, stream: str = FEED, policy: Policy | None = None) -> list[tuple[int, str, str]]:
-    return [(one.file.seq, one.status, one.code) for one in rule(stream, files, policy or Policy())]
+def ruled(*files: StreamFile, stream: str = FEED_STREAM, policy: AdmissionPolicy | None = None) -> list[tuple[int, str, str]]:
+    return [(one.file.seq, one.status, one.code) for one in decide_admissions(stream, files, policy or AdmissionPolicy())]
 
 
-def applied(files: Sequence[File], rulings: Sequence[Ruling]) -> list[File]:
+def applied(files: Sequence[StreamFile], rulings: Sequence[AdmissionDecision]) -> list[StreamFile]:
     """Return the files after the rulings."""
     changes = {(one.file.name, one.file.sha256): one for one in rulings}
     return [
@@ -99,7 +99,7 @@ def test_of_two_files_that_could_follow_only_the_first_is_let_in_now() -> None:
 
 
 def test_a_gap_holds_with_f006_and_says_which_number_is_missing() -> None:
-    rulings = rule(FEED, [full(), file(3)])
+    rulings = decide_admissions(FEED_STREAM, [full(), file(3)])
     assert [(one.status, one.code) for one in rulings] == [("held", "F006")]
     assert "00000002" in rulings[0].reason
     assert "00000003" in rulings[0].reason
@@ -113,7 +113,7 @@ def test_a_gap_that_fills_releases_those_behind_it_one_after_the_other() -> None
     files = [full(), file(4, "held", code="F006"), file(3, "held", code="F006"), file(2)]
     order = []
     for _ in range(3):
-        files = applied(files, rule(FEED, files))
+        files = applied(files, decide_admissions(FEED_STREAM, files))
         ready = [one for one in files if one.status == "ready"]
         order += [one.seq for one in ready]
         files = [replace(one, status="complete") if one in ready else one for one in files]
@@ -152,7 +152,7 @@ def test_another_file_under_the_name_of_an_applied_one_is_refused_with_f014() ->
 
 def test_of_two_files_of_one_name_that_wait_only_one_is_let_in_and_always_the_same() -> None:
     for files in ((file(2, sha="a"), file(2, sha="b")), (file(2, sha="b"), file(2, sha="a"))):
-        rulings = rule(FEED, [full(), *files])
+        rulings = decide_admissions(FEED_STREAM, [full(), *files])
         assert [(one.file.sha256, one.status, one.code) for one in rulings] == [
             ("a", "ready", ""),
             ("b", "refused", "F014"),
@@ -179,7 +179,7 @@ def test_another_counter_is_in_order_all_the_same() -> None:
 
 
 def test_confirmations_are_taken_in_any_order_and_one_that_never_comes_keeps_back_none() -> None:
-    def said(seq: int, status: FileStatus = "checked") -> File:
+    def said(seq: int, status: FileStatus = "checked") -> StreamFile:
         return file(seq, status, mode="confirm")
 
     assert ruled(said(5, "complete"), said(7), stream=CMC) == [(7, "ready", "")]
@@ -188,18 +188,18 @@ def test_confirmations_are_taken_in_any_order_and_one_that_never_comes_keeps_bac
     assert ruled(said(5, "complete"), replace(said(5), sha256="b"), stream=CMC) == [(5, "refused", "F014")]
 
 
-def lms(name: str, number: int, status: FileStatus = "checked", sha: str = "a") -> File:
-    return File(name, sha, number, 0, "changes", status)
+def lms(name: str, number: int, status: FileStatus = "checked", sha: str = "a") -> StreamFile:
+    return StreamFile(name, sha, number, 0, "changes", status)
 
 
 def test_completion_files_are_taken_in_any_order_one_at_a_time() -> None:
-    assert rule(LMS, [lms("b.csv", 2, "complete"), lms("a.csv", 1)])[0].status == "ready"
-    assert [one.file.name for one in rule(LMS, [lms("b.csv", 2), lms("a.csv", 1)])] == ["a.csv"]
-    assert rule(LMS, [lms("a.csv", 1, "splitting"), lms("b.csv", 2)]) == []
+    assert decide_admissions(LMS_STREAM, [lms("b.csv", 2, "complete"), lms("a.csv", 1)])[0].status == "ready"
+    assert [one.file.name for one in decide_admissions(LMS_STREAM, [lms("b.csv", 2), lms("a.csv", 1)])] == ["a.csv"]
+    assert decide_admissions(LMS_STREAM, [lms("a.csv", 1, "splitting"), lms("b.csv", 2)]) == []
 
 
 def test_a_completion_file_of_a_known_name_with_other_content_is_refused() -> None:
-    rulings = rule(LMS, [lms("a.csv", 1, "complete"), lms("a.csv", 2, sha="b")])
+    rulings = decide_admissions(LMS_STREAM, [lms("a.csv", 1, "complete"), lms("a.csv", 2, sha="b")])
     assert [(one.status, one.code) for one in rulings] == [("refused", "F014")]
 
 
@@ -207,14 +207,14 @@ def test_a_completion_file_of_a_known_name_with_other_content_is_refused() -> No
 def test_in_whatever_order_files_arrive_they_are_accepted_by_number_without_gaps(
     arrivals: list[int], dice: random.Random
 ) -> None:
-    files: list[File] = []
+    files: list[StreamFile] = []
     accepted: list[int] = []
 
     def step() -> None:
         nonlocal files
-        files = applied(files, rule(FEED, files))
+        files = applied(files, decide_admissions(FEED_STREAM, files))
         assert sum(one.status in ("ready", "splitting", "split") for one in files) <= 1
-        assert rule(FEED, files) == []  # ruling again changes nothing
+        assert decide_admissions(FEED_STREAM, files) == []  # ruling again changes nothing
         accepted.extend(one.seq for one in files if one.status == "ready" and one.seq not in accepted)
 
     def finish() -> None:
@@ -233,12 +233,12 @@ def test_in_whatever_order_files_arrive_they_are_accepted_by_number_without_gaps
     assert not [one for one in files if one.status in ("checked", "held", "refused")]
 
 
-@given(st.lists(st.integers(1, 6), min_size=1, max_size=10), st.sampled_from([FEED, CMC]))
+@given(st.lists(st.integers(1, 6), min_size=1, max_size=10), st.sampled_from([FEED_STREAM, CMC]))
 def test_accepted_numbers_have_no_gaps_when_files_are_missing_or_come_again(arrivals: list[int], stream: str) -> None:
-    files: list[File] = []
+    files: list[StreamFile] = []
     for time, seq in enumerate(arrivals):
         files.append(replace(full(seq, "checked") if seq == 1 else file(seq), sha256=str(time)))
-        files = applied(files, rule(stream, files))
+        files = applied(files, decide_admissions(stream, files))
         files = [replace(one, status="complete") if one.status == "ready" else one for one in files]
     accepted = [one.seq for one in files if one.status == "complete"]
     assert sorted(accepted) == list(range(min(accepted, default=0), min(accepted, default=0) + len(accepted)))
@@ -247,7 +247,7 @@ def test_accepted_numbers_have_no_gaps_when_files_are_missing_or_come_again(arri
 # --- what an operator overrules, and what nobody can -------------------------------------------------------------
 
 
-def released(file: File) -> File:
+def released(file: StreamFile) -> StreamFile:
     return replace(file, status="held", code="", released=True)
 
 
@@ -296,23 +296,23 @@ def test_a_discarded_number_hides_no_other_gap() -> None:
 
 def test_a_profile_may_say_that_numbers_have_gaps() -> None:
     follows = replace(file(5), previous_run=window(1))
-    assert ruled(full(), follows, policy=Policy(hold_gaps=False)) == [(5, "ready", "")]
+    assert ruled(full(), follows, policy=AdmissionPolicy(hold_gaps=False)) == [(5, "ready", "")]
 
 
 def test_a_profile_may_say_that_windows_need_not_meet() -> None:
     follows = replace(file(2), previous_run=window(0))
-    assert ruled(full(), follows, policy=Policy(check_windows=False)) == [(2, "ready", "")]
+    assert ruled(full(), follows, policy=AdmissionPolicy(check_windows=False)) == [(2, "ready", "")]
 
 
 def test_the_number_of_a_full_file_falls_only_where_the_profile_says_so() -> None:
     anew = replace(full(1, "checked"), number=file(1, day=date(2026, 4, 1)).number)
     assert ruled(full(7), anew) == [(1, "held", "F006")]
-    assert ruled(full(7), anew, policy=Policy(number_may_fall=True)) == [(1, "ready", "")]
+    assert ruled(full(7), anew, policy=AdmissionPolicy(number_may_fall=True)) == [(1, "ready", "")]
 
 
 # --- too many full files, and full files with too few people -----------------------------------------------------
 
-THREE_A_WEEK = Policy(full_files_a_week=3)
+THREE_A_WEEK = AdmissionPolicy(full_files_a_week=3)
 
 
 def test_full_files_beyond_the_number_agreed_wait_for_an_operator_with_f017() -> None:
@@ -335,26 +335,26 @@ def test_one_full_file_too_many_does_not_keep_the_changes_after_it_waiting() -> 
 
 
 def test_a_full_file_that_leaves_out_too_many_people_waits_with_f018_and_says_how_many() -> None:
-    guard = Policy(absent_percent=5)
-    short = replace(full(2, "checked"), absence=Absence(absent=6, held=100))
-    (ruling,) = rule(FEED, [full(), short], guard)
+    guard = AdmissionPolicy(absent_percent=5)
+    short = replace(full(2, "checked"), absence=AbsenceCount(absent=6, total=100))
+    (ruling,) = decide_admissions(FEED_STREAM, [full(), short], guard)
     assert (ruling.status, ruling.code) == ("held", "F018")
     assert "6 of 100" in ruling.reason
     assert ruled(full(), replace(released(short), absence=short.absence), policy=guard) == [(2, "ready", "")]
 
 
 def test_a_full_file_that_leaves_out_just_the_share_allowed_is_let_in() -> None:
-    bearable = replace(full(2, "checked"), absence=Absence(absent=5, held=100))
-    assert ruled(full(), bearable, policy=Policy(absent_percent=5)) == [(2, "ready", "")]
+    bearable = replace(full(2, "checked"), absence=AbsenceCount(absent=5, total=100))
+    assert ruled(full(), bearable, policy=AdmissionPolicy(absent_percent=5)) == [(2, "ready", "")]
 
 
 def test_the_people_of_a_file_that_still_waits_its_turn_are_not_counted_yet() -> None:
-    short = replace(full(2, "checked"), absence=Absence(absent=60, held=100))
-    assert ruled(full(status="splitting"), short, policy=Policy(absent_percent=5)) == []
+    short = replace(full(2, "checked"), absence=AbsenceCount(absent=60, total=100))
+    assert ruled(full(status="splitting"), short, policy=AdmissionPolicy(absent_percent=5)) == []
 
 
 def test_where_nobody_is_held_nobody_is_missing() -> None:
-    assert Absence(0, 0).percent == 0
+    assert AbsenceCount(0, 0).percent == 0
 
 
 # --- the moment a requested full file has to show ----------------------------------------------------------------
@@ -365,28 +365,28 @@ def at(day: int, hour: int = 0, minute: int = 0) -> datetime:
 
 
 def test_a_request_names_the_coming_midnight_where_windows_end_at_midnight() -> None:
-    assert snapshot_moment(at(9, 14, 30), at(9)) == at(10)
+    assert next_snapshot_time(at(9, 14, 30), at(9)) == at(10)
 
 
 def test_a_request_before_any_file_names_the_coming_midnight() -> None:
-    assert snapshot_moment(at(9, 14, 30), None) == at(10)
+    assert next_snapshot_time(at(9, 14, 30), None) == at(10)
 
 
 def test_a_request_follows_the_hour_at_which_the_windows_of_this_feed_end() -> None:
-    assert snapshot_moment(at(9, 1), at(9, 2)) == at(10, 2)
-    assert snapshot_moment(at(9, 14), at(9, 2)) == at(10, 2)
+    assert next_snapshot_time(at(9, 1), at(9, 2)) == at(10, 2)
+    assert next_snapshot_time(at(9, 14), at(9, 2)) == at(10, 2)
 
 
 @given(st.datetimes(at(1), at(28)), st.datetimes(at(1), at(28)))
 def test_a_request_is_never_for_the_past_and_always_for_the_end_of_a_window(now: datetime, end: datetime) -> None:
-    moment = snapshot_moment(now, end)
+    moment = next_snapshot_time(now, end)
     assert moment > max(now, end)
     assert moment - max(now, end) <= timedelta(days=1)
     assert moment.time() == end.time()
 
 
 def test_only_a_full_file_after_another_file_says_again_what_is_known() -> None:
-    assert repeats(full(2, "ready"), [full()])
-    assert not repeats(full(1, "ready"), [])
-    assert not repeats(full(2, "ready"), [full(1, "discarded")])
-    assert not repeats(file(2, "ready"), [full()])
+    assert is_repeat_full_file(full(2, "ready"), [full()])
+    assert not is_repeat_full_file(full(1, "ready"), [])
+    assert not is_repeat_full_file(full(2, "ready"), [full(1, "discarded")])
+    assert not is_repeat_full_file(file(2, "ready"), [full()])

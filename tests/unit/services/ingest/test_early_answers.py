@@ -7,23 +7,23 @@ from typing import Any
 import pytest
 
 from services.ingest.towards_esr import answers
-from services.ingest.towards_esr.answers import Answers
+from services.ingest.towards_esr.answers import ConfirmationWriter
 from shared.accounting import Fate
 
 
-def waits(of: Answers, **fates: int) -> bool:
+def waits(of: ConfirmationWriter, **fates: int) -> bool:
     counted: dict[str, int] = {str(int(Fate[name])): number for name, number in fates.items()}
     row: Any = SimpleNamespace(vpd="991", name="A.DAT", fates=counted)
-    return of._is_early(row)
+    return of._is_in_grace_period(row)
 
 
 def test_a_file_with_lines_that_wait_is_answered_a_little_later(monkeypatch: pytest.MonkeyPatch) -> None:
     now = 100.0
     monkeypatch.setattr(answers, "monotonic", lambda: now)
-    patient = Answers(None, {}, Path(), lambda *_: Path(), 30.0)  # type: ignore[arg-type]
+    patient = ConfirmationWriter(None, {}, Path(), lambda *_: Path(), 30.0)  # type: ignore[arg-type]
     assert not waits(patient, APPLIED=3)
     assert waits(patient, APPLIED=3, PARKED_PERSON_UNKNOWN=1)
     now += 30
     assert not waits(patient, APPLIED=3, PARKED_PERSON_UNKNOWN=1)
-    at_once = Answers(None, {}, Path(), lambda *_: Path())  # type: ignore[arg-type]
+    at_once = ConfirmationWriter(None, {}, Path(), lambda *_: Path())  # type: ignore[arg-type]
     assert not waits(at_once, PARKED_PERSON_UNKNOWN=1)

@@ -2,14 +2,14 @@
 
 from pathlib import Path
 
-from services.ingest.esr.files import EsrFiles
-from services.ingest.source import Line, Place
+from services.ingest.esr.files import EsrFileSource
+from services.ingest.source import SourceLine, FileOffset
 from shared.accounting import Fate
 from shared.esr import load_profile
 from shared.messaging.topology import RECORDS
 
 PROFILE = load_profile("esr-cstf")
-SOURCE = EsrFiles(PROFILE)
+SOURCE = EsrFileSource(PROFILE)
 NAME = "CS_999_CST_CSC_20260303_00000002.DAT"
 HEADER = f"HDR~{NAME}~20260303 031500~999~20260302 000000~20260303 000000~01"
 IGNORED = min(PROFILE.ignored_types)
@@ -34,8 +34,8 @@ def person(**values: str) -> str:
     return "~".join(["PRA", *(said.get(column.name, "") for column in PROFILE.records["PRA"].columns[1:])])
 
 
-def read(path: Path, start: Place | None = None) -> list[Line]:
-    return list(SOURCE.lines(path, path.name, start or Place()))
+def read(path: Path, start: FileOffset | None = None) -> list[SourceLine]:
+    return list(SOURCE.read_records(path, path.name, start or FileOffset()))
 
 
 def test_a_sound_file_tells_its_counter_number_window_and_records(tmp_path: Path) -> None:
@@ -64,8 +64,8 @@ def test_a_file_that_travels_the_other_way_has_a_fault(tmp_path: Path) -> None:
 
 
 def test_a_name_that_is_not_of_the_profile_is_left_as_it_is() -> None:
-    assert SOURCE.name_of("notes.txt") == "notes.txt"
-    assert SOURCE.name_of(NAME) == NAME
+    assert SOURCE.canonical_name("notes.txt") == "notes.txt"
+    assert SOURCE.canonical_name(NAME) == NAME
 
 
 def test_records_carry_routing_line_and_filled_columns(tmp_path: Path) -> None:
@@ -118,10 +118,10 @@ def test_reading_goes_on_behind_a_record_with_a_line_break_in_a_value(tmp_path: 
 
 def test_a_record_that_nothing_uses_is_passed_over_with_a_reason_of_its_own(tmp_path: Path) -> None:
     name = "GO_999_GDW_GOC_20260303_00000002.DAT"
-    source = EsrFiles(load_profile("esr-go-gdw"))
+    source = EsrFileSource(load_profile("esr-go-gdw"))
     path = put(tmp_path, "ABD~1", "ABD~", "LOV~x", "PRD~1", name=name)
     assert source.check(path, name, "999").faults == ()
-    assert [(line.ignored, line.type) for line in source.lines(path, name, Place())] == [
+    assert [(line.ignored, line.type) for line in source.read_records(path, name, FileOffset())] == [
         (Fate.IGNORED_NOT_USED, ""),
         (Fate.IGNORED_NOT_USED, ""),
         (Fate.IGNORED_LIST_OF_VALUES, ""),
@@ -131,18 +131,18 @@ def test_a_record_that_nothing_uses_is_passed_over_with_a_reason_of_its_own(tmp_
 
 def test_a_full_file_named_like_a_request_is_a_full_file_of_the_feed(tmp_path: Path) -> None:
     name = "GO_999_GDW_GDR_20260303_00001632.DAT"
-    source = EsrFiles(load_profile("esr-go-gdw"))
+    source = EsrFileSource(load_profile("esr-go-gdw"))
     found = source.check(put(tmp_path, "ORA~500001~Example~~20200401~~~~~~~~~~~", name=name), name, "999")
     assert found.faults == ()
     assert (found.stream, found.kind, found.mode) == ("feed", "GOF", "full")
     assert (found.number, found.seq, found.records) == (2026030300001632, 1632, 1)
-    assert source.name_of(name.lower()) == name
+    assert source.canonical_name(name.lower()) == name
 
 
 def test_a_request_among_the_files_from_esr_has_a_fault(tmp_path: Path) -> None:
     name = "GO_999_GDW_GDR_20260303_00000001.DAT"
     path = tmp_path / name
     path.write_text(f"HDR~{name}~20260303 000000\r\n")
-    found = EsrFiles(load_profile("esr-go-gdw")).check(path, name, "999")
+    found = EsrFileSource(load_profile("esr-go-gdw")).check(path, name, "999")
     assert [fault.code for fault in found.faults] == ["F011"]
     assert (found.stream, found.mode) == ("fixed_1", "request")

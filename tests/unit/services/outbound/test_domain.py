@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.outbound.domain import Step, next_step
-from services.outbound.wanted import idnumber, wanted_account
+from services.outbound.domain import AccountStep, next_step
+from services.outbound.wanted import make_idnumber, desired_account
 from shared.config.accounts import AccountPolicy
 from shared.events import Person, PersonState
 from shared.lms.writer_port import Account
@@ -23,7 +23,7 @@ ZOE = Person(
     last_name="O'Placeholder",
     email="Zoe@Trust.example",
 )
-ACCOUNT = wanted_account("999", ZOE, POLICY, DAY)
+ACCOUNT = desired_account("999", ZOE, POLICY, DAY)
 
 
 def person(state: PersonState = "employee", *, number: str = "2990 0012A", email: str = "Zoe@Trust.example") -> Person:
@@ -38,12 +38,12 @@ def person(state: PersonState = "employee", *, number: str = "2990 0012A", email
 
 
 def wanted(said: Person, policy: AccountPolicy = POLICY) -> Account:
-    return wanted_account("999", said, policy, DAY)
+    return desired_account("999", said, policy, DAY)
 
 
 def test_an_account_is_keyed_by_trust_and_person() -> None:
-    assert idnumber("999", "9000001") == "999-9000001"
-    assert idnumber("998", "9000001") != idnumber("999", "9000001")
+    assert make_idnumber("999", "9000001") == "999-9000001"
+    assert make_idnumber("998", "9000001") != make_idnumber("999", "9000001")
 
 
 def test_an_employee_has_a_permanent_account_with_their_own_names() -> None:
@@ -100,7 +100,7 @@ def test_a_trust_may_keep_leavers_accounts_open_but_not_those_of_people_out_of_s
 
 
 def test_an_account_that_is_missing_is_made() -> None:
-    assert next_step(ACCOUNT, None) == Step("ensure_account", ACCOUNT)
+    assert next_step(ACCOUNT, None) == AccountStep("ensure_account", ACCOUNT)
 
 
 def test_an_account_is_never_made_only_to_be_suspended() -> None:
@@ -112,24 +112,24 @@ def test_an_account_as_it_should_be_needs_nothing() -> None:
 
 
 def test_changed_details_are_brought_over() -> None:
-    assert next_step(ACCOUNT, replace(ACCOUNT, email="old@trust.example")) == Step("update_account", ACCOUNT)
+    assert next_step(ACCOUNT, replace(ACCOUNT, email="old@trust.example")) == AccountStep("update_account", ACCOUNT)
 
 
 def test_suspending_changes_nothing_else_of_the_account() -> None:
     removed = replace(ACCOUNT, first_name="", last_name="", suspended=True)
     step = next_step(removed, ACCOUNT)
-    assert step == Step("suspend", replace(ACCOUNT, suspended=True))
+    assert step == AccountStep("suspend", replace(ACCOUNT, suspended=True))
     assert next_step(removed, step.account) is None
 
 
 def test_a_rehired_persons_account_is_reactivated_and_then_brought_up_to_date() -> None:
     seen = replace(ACCOUNT, email="old@trust.example", suspended=True)
     first = next_step(ACCOUNT, seen)
-    assert first == Step("reactivate", replace(seen, suspended=False))
-    assert not first.last
+    assert first == AccountStep("reactivate", replace(seen, suspended=False))
+    assert not first.is_final
     second = next_step(ACCOUNT, first.account)
-    assert second == Step("update_account", ACCOUNT)
-    assert second.last
+    assert second == AccountStep("update_account", ACCOUNT)
+    assert second.is_final
 
 
 accounts = st.builds(
@@ -146,7 +146,7 @@ accounts = st.builds(
 
 @given(accounts, st.none() | accounts)
 def test_a_few_steps_bring_any_account_to_what_is_wanted(wanted: Account, seen: Account | None) -> None:
-    steps: list[Step] = []
+    steps: list[AccountStep] = []
     while (step := next_step(wanted, seen)) is not None:
         assert step.account != seen
         steps.append(step)

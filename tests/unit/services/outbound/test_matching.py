@@ -6,12 +6,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.outbound.accounts.matching import Match, decide, plain
+from services.outbound.accounts.matching import Match, match_account, normalise_name
 from shared.lms.account_settings import LinkSettings
-from shared.lms.writer_port import Candidate, Sought
+from shared.lms.writer_port import Candidate, AccountSearchCriteria
 
 BY_NI = LinkSettings(by="ni_number", ni_number_field="nino", birth_date_field="dob")
-FERN = Sought(
+FERN = AccountSearchCriteria(
     "999-9000001", last_name="O'Placeholder", ni_number="QQ123456A", birth_date="1990-02-01",
     email="fern@trust.example", employee_number="29000001", username="fplaceholder",
 )  # fmt: skip
@@ -27,7 +27,7 @@ def account(lms_id: str = "17", **told: str) -> Candidate:
 
 
 def by_ni(*candidates: Candidate) -> Match:
-    return decide(FERN, "Fern", candidates, BY_NI)
+    return match_account(FERN, "Fern", candidates, BY_NI)
 
 
 def test_an_account_with_the_persons_key_is_theirs_whatever_else_it_says() -> None:
@@ -49,7 +49,7 @@ def test_case_blanks_signs_and_first_names_make_no_difference(told: dict[str, st
 
 
 def test_accents_make_no_difference() -> None:
-    assert plain("Núñez-O'Brien") == plain("NUNEZ OBRIEN")
+    assert normalise_name("Núñez-O'Brien") == normalise_name("NUNEZ OBRIEN")
 
 
 @pytest.mark.parametrize(
@@ -99,7 +99,7 @@ def test_an_account_that_the_bridge_gave_to_another_person_or_trust_is_never_tak
 
 
 def test_without_a_rule_nobody_is_linked() -> None:
-    assert decide(FERN, "Fern", [account()], LinkSettings()) == Match("new", "no-candidate")
+    assert match_account(FERN, "Fern", [account()], LinkSettings()) == Match("new", "no-candidate")
 
 
 @pytest.mark.parametrize(
@@ -112,23 +112,23 @@ def test_without_a_rule_nobody_is_linked() -> None:
 )
 def test_another_key_links_with_the_last_name_and_asks_without(by: str, told: dict[str, str]) -> None:
     settings = LinkSettings.model_validate({"by": by})
-    assert decide(FERN, "Fern", [account(**told)], settings) == Match("link", "all-agree", "17")
-    assert decide(FERN, "Fern", [account(**told, last="Mockford")], settings).reason == "name-differs"
-    assert decide(FERN, "Fern", [account("17", **told), account("18", **told)], settings).verdict == "ask"
-    assert decide(FERN, "Fern", [account(idnumber="29000009")], settings) == Match("new", "no-candidate")
+    assert match_account(FERN, "Fern", [account(**told)], settings) == Match("link", "all-agree", "17")
+    assert match_account(FERN, "Fern", [account(**told, last="Mockford")], settings).reason == "name-differs"
+    assert match_account(FERN, "Fern", [account("17", **told), account("18", **told)], settings).verdict == "ask"
+    assert match_account(FERN, "Fern", [account(idnumber="29000009")], settings) == Match("new", "no-candidate")
 
 
 def test_an_employee_number_may_stand_in_a_profile_field() -> None:
     settings = LinkSettings(by="employee_number", employee_number_field="esr")
     held = Candidate("17", "", "x", "Fern", "OPlaceholder", fields={"esr": "29000001"})
-    assert decide(FERN, "Fern", [held], settings).lms_id == "17"
+    assert match_account(FERN, "Fern", [held], settings).lms_id == "17"
 
 
 @pytest.mark.parametrize("by", ["email", "directory", "employee_number"])
 def test_nothing_known_agrees_with_nothing_known(by: str) -> None:
     settings = LinkSettings.model_validate({"by": by})
-    blank = Sought("999-9000001", last_name="Placeholder")
-    assert decide(blank, "Fern", [Candidate("17", "", "", "Fern", "Placeholder")], settings).verdict == "new"
+    blank = AccountSearchCriteria("999-9000001", last_name="Placeholder")
+    assert match_account(blank, "Fern", [Candidate("17", "", "", "Fern", "Placeholder")], settings).verdict == "new"
 
 
 @given(st.lists(st.sampled_from(["QQ123456A", "QQ123465A", ""]), max_size=4), st.data())
@@ -188,8 +188,8 @@ def test_of_100_000_pairs_with_twins_errors_and_changed_names_none_is_linked_wro
         held = {str(n): owner for n, owner in enumerate(present)}
         typed = {lms_id: misspelt(dice, owner) for lms_id, owner in held.items()}
         candidates = [account(lms_id, **told) for lms_id, told in typed.items()]
-        sought = Sought(f"999-{number}", last_name=person["last"], ni_number=person["nino"], birth_date=person["dob"])
-        match = decide(sought, person["first"], candidates, BY_NI)
+        sought = AccountSearchCriteria(f"999-{number}", last_name=person["last"], ni_number=person["nino"], birth_date=person["dob"])
+        match = match_account(sought, person["first"], candidates, BY_NI)
         if match.verdict == "link":
             linked += 1
             assert held[match.lms_id] is person
@@ -204,6 +204,6 @@ def test_where_nobody_mistyped_anything_no_operator_is_asked() -> None:
         person = human(dice)
         owners = [owner for owner in (person, twin(dice, person), human(dice)) if dice.random() < 0.7]
         candidates = [account(str(n), **owner) for n, owner in enumerate(owners)]
-        sought = Sought(f"999-{number}", last_name=person["last"], ni_number=person["nino"], birth_date=person["dob"])
-        verdict = decide(sought, person["first"], candidates, BY_NI).verdict
+        sought = AccountSearchCriteria(f"999-{number}", last_name=person["last"], ni_number=person["nino"], birth_date=person["dob"])
+        verdict = match_account(sought, person["first"], candidates, BY_NI).verdict
         assert verdict == ("link" if any(owner is person for owner in owners) else "new")

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.outbound.wanted import AT_ONCE, closes_on, ended_jobs, looked_up, title, wanted_account, wanted_item
-from services.outbound.wanted import wanted_jobs as jobs_for
+from services.outbound.wanted import IMMEDIATELY, suspension_date, ended_jobs, needs_directory_lookup, position_title, desired_account, desired_hierarchy_item
+from services.outbound.wanted import desired_jobs as jobs_for
 from shared.config.accounts import AccountPolicy
 from shared.events import Cause, HierarchyChanged, Job, Person, PersonState
 from shared.lms.writer_port import HierarchyItem, JobAssignment, ProfileField
@@ -28,68 +28,68 @@ def policy(**settings: Any) -> AccountPolicy:
 
 @pytest.mark.parametrize("state", ["applicant", "employee", "non_staff"])
 def test_the_account_of_somebody_who_is_here_stays_open(state: PersonState) -> None:
-    assert closes_on(person(state), AccountPolicy()) is None
+    assert suspension_date(person(state), AccountPolicy()) is None
 
 
 @pytest.mark.parametrize("state", ["unknown", "out_of_scope"])
 def test_the_account_of_somebody_who_never_came_closes_at_once(state: PersonState) -> None:
-    assert closes_on(person(state), policy(suspend_after_days=30)) == AT_ONCE
+    assert suspension_date(person(state), policy(suspend_after_days=30)) == IMMEDIATELY
 
 
 def test_a_leavers_account_closes_after_the_last_day_and_the_days_of_grace() -> None:
     leaver = person("leaver", termination_date="2026-03-31")
-    assert closes_on(leaver, AccountPolicy()) == date(2026, 4, 1)
-    assert closes_on(leaver, policy(suspend_after_days=30)) == date(2026, 5, 1)
-    assert closes_on(leaver, policy(suspend_on_termination=False)) is None
+    assert suspension_date(leaver, AccountPolicy()) == date(2026, 4, 1)
+    assert suspension_date(leaver, policy(suspend_after_days=30)) == date(2026, 5, 1)
+    assert suspension_date(leaver, policy(suspend_on_termination=False)) is None
 
 
 def test_a_leaver_without_a_last_day_closes_at_once() -> None:
-    assert closes_on(person("leaver"), policy(suspend_after_days=30)) == AT_ONCE
+    assert suspension_date(person("leaver"), policy(suspend_after_days=30)) == IMMEDIATELY
 
 
 def test_a_record_for_which_another_stands_has_no_open_account() -> None:
-    assert wanted_account("999", person(same_as="9000002"), AccountPolicy(), DAY).suspended
+    assert desired_account("999", person(same_as="9000002"), AccountPolicy(), DAY).suspended
 
 
 @given(st.dates(date(2020, 1, 1), date(2030, 1, 1)), st.integers(0, 400), st.dates(date(2020, 1, 1), date(2032, 1, 1)))
 def test_an_account_is_closed_from_the_day_it_closes_on(last: date, grace: int, day: date) -> None:
     leaver = person("leaver", termination_date=last.isoformat())
     settings = policy(suspend_after_days=grace)
-    closes = closes_on(leaver, settings)
+    closes = suspension_date(leaver, settings)
     assert closes is not None
-    assert wanted_account("999", leaver, settings, day).suspended == (day >= closes)
+    assert desired_account("999", leaver, settings, day).suspended == (day >= closes)
 
 
 def test_a_menu_value_the_lms_does_not_know_is_not_sent() -> None:
     settings = policy(fields=[{"from": "grade", "to": "band", "kind": "menu", "options": ["Band 5"]}])
-    assert wanted_account("999", person(grade="Band 5"), settings, DAY).fields == (
+    assert desired_account("999", person(grade="Band 5"), settings, DAY).fields == (
         ProfileField("band", "Band 5", "menu"),
     )
-    assert wanted_account("999", person(grade="Band 9"), settings, DAY).fields == ()
+    assert desired_account("999", person(grade="Band 9"), settings, DAY).fields == ()
 
 
 def test_a_manager_is_told_by_the_key_of_their_account() -> None:
     settings = policy(fields=[{"from": "manager", "to": "boss"}])
-    assert wanted_account("999", person(manager_person_id="9000002"), settings, DAY).fields == (
+    assert desired_account("999", person(manager_person_id="9000002"), settings, DAY).fields == (
         ProfileField("boss", "999-9000002"),
     )
 
 
 def test_fields_for_staff_are_not_sent_for_applicants() -> None:
     settings = policy(fields=[{"from": "grade", "to": "band", "applicants": False}])
-    assert wanted_account("999", person("applicant"), settings, DAY).fields == ()
-    assert len(wanted_account("999", person(), settings, DAY).fields) == 1
+    assert desired_account("999", person("applicant"), settings, DAY).fields == ()
+    assert len(desired_account("999", person(), settings, DAY).fields) == 1
 
 
 def test_the_directory_names_staff_and_nobody_else() -> None:
     settings = policy(username="directory", directory={"url": "ldaps://d.example", "base": "dc=d"})
     staff = person(employee_number="29000001")
-    assert looked_up(staff, settings)
-    assert not looked_up(person("applicant", employee_number="29000001"), settings)
-    assert not looked_up(person(), settings)
-    assert not looked_up(staff, AccountPolicy())
-    assert wanted_account("999", staff, settings, DAY, "Fern.P").username == "fern.p"
-    assert wanted_account("999", staff, settings, DAY).username == "999-9000001"
+    assert needs_directory_lookup(staff, settings)
+    assert not needs_directory_lookup(person("applicant", employee_number="29000001"), settings)
+    assert not needs_directory_lookup(person(), settings)
+    assert not needs_directory_lookup(staff, AccountPolicy())
+    assert desired_account("999", staff, settings, DAY, "Fern.P").username == "fern.p"
+    assert desired_account("999", staff, settings, DAY).username == "999-9000001"
 
 
 @pytest.mark.parametrize(
@@ -144,15 +144,15 @@ def test_a_job_that_ends_never_ends_before_it_began() -> None:
 
 @pytest.mark.parametrize(("name", "told"), [("1|Porter|Estates|Porter", "Porter"), ("Porter", "Porter"), ("", "")])
 def test_the_title_is_the_second_part_of_a_position_name(name: str, told: str) -> None:
-    assert title(name) == told
+    assert position_title(name) == told
 
 
 def test_what_is_no_more_in_esr_is_left_as_it_is_in_the_lms() -> None:
     said = HierarchyChanged(
         vpd="999", cause=Cause("feed", "f", 1), kind="organisation", key="O1", revision=2, name="Ward", parent="O0"
     )
-    assert wanted_item("999", said) == HierarchyItem("organisation", "999-O1", "Ward", "999-O0")
+    assert desired_hierarchy_item("999", said) == HierarchyItem("organisation", "999-O1", "Ward", "999-O0")
     gone = HierarchyChanged(
         vpd="999", cause=Cause("feed", "f", 1), kind="organisation", key="O1", revision=3, active=False
     )
-    assert wanted_item("999", gone) is None
+    assert desired_hierarchy_item("999", gone) is None

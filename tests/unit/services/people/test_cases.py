@@ -5,10 +5,10 @@ from datetime import date, timedelta
 import pytest
 from msgspec.structs import replace
 
-from services.people.derivation.hierarchy import Item, Place, Places
-from services.people.derivation.result import Rules
-from services.people.derivation.transitions import difference
-from services.people.domain import derive
+from services.people.derivation.hierarchy import OrgUnitDetails, OrgUnit, OrgUnits
+from services.people.derivation.result import DerivationRules
+from services.people.derivation.transitions import event_for_change
+from services.people.domain import derive_person
 from shared import events
 from shared.events import Person
 from shared.facts import Fact, Version
@@ -45,7 +45,7 @@ def application(key: str = "7", start: date = LONG_AGO, end: date | None = None,
 
 
 def on(day: date, *facts: Fact) -> Person:
-    return derive("1", facts, day).person
+    return derive_person("1", facts, day).person
 
 
 def states(*facts: Fact) -> list[str]:
@@ -54,7 +54,7 @@ def states(*facts: Fact) -> list[str]:
 
 
 def told(before: Person, after: Person) -> str:
-    event = difference(before, after)
+    event = event_for_change(before, after)
     return event.__name__ if event else ""
 
 
@@ -101,7 +101,7 @@ def test_applying_begins_and_ends_with_the_offer() -> None:
 def test_an_employee_whose_hire_date_lies_ahead_is_an_applicant_until_that_day() -> None:
     facts = (person("EMP", hire_date=iso(TOMORROW)), assignment())
     assert states(*facts) == ["applicant", "applicant", "employee"]
-    assert derive("1", facts, TODAY).due == TOMORROW
+    assert derive_person("1", facts, TODAY).due == TOMORROW
 
 
 def test_a_backdated_hire_acts_at_once() -> None:
@@ -209,7 +209,7 @@ def test_a_slice_that_ends_an_assignment_ends_it_although_the_one_before_is_open
 def test_an_end_dated_assignment_is_a_job_until_its_last_day() -> None:
     facts = (person(), assignment(end=TODAY), assignment("9"))
     assert [len(on(day, *facts).jobs) for day in (TODAY, TOMORROW)] == [2, 1]
-    assert derive("1", facts, TODAY).due == TOMORROW
+    assert derive_person("1", facts, TODAY).due == TOMORROW
 
 
 # Jobs
@@ -252,10 +252,10 @@ def test_applicants_and_leavers_have_no_jobs() -> None:
 def test_what_the_job_name_says_stands_in_for_a_post_that_is_not_known() -> None:
     now = on(TODAY, person(), assignment(job_name="Nursing and Midwifery Registered|Staff Nurse", position_id="P1"))
     assert (now.staff_group, now.job_role) == ("Nursing and Midwifery Registered", "Staff Nurse")
-    places: Places = {
-        ("position", "P1"): Place(Item(name="Ward sister", staff_group="N", job_role="S"), Version("B", 9, 1), None)
+    places: OrgUnits = {
+        ("position", "P1"): OrgUnit(OrgUnitDetails(name="Ward sister", staff_group="N", job_role="S"), Version("B", 9, 1), None)
     }
-    known = derive("1", (person(), assignment(job_name="A|B", position_id="P1", position_name="x")), TODAY, places)
+    known = derive_person("1", (person(), assignment(job_name="A|B", position_id="P1", position_name="x")), TODAY, places)
     assert (known.person.staff_group, known.person.job_role, known.person.position_name) == ("N", "S", "Ward sister")
     assert known.cause == events.Cause("feed", "B", 9)
 
@@ -269,7 +269,7 @@ def test_what_accounts_need_of_the_assignment_is_told() -> None:
 def test_the_ni_number_is_told_only_where_the_trust_needs_it() -> None:
     fact = person(ni_number="QQ123456C")
     assert on(TODAY, fact).ni_number == ""
-    assert derive("1", (fact,), TODAY, rules=Rules(tell_ni_number=True)).person.ni_number == "QQ123456C"
+    assert derive_person("1", (fact,), TODAY, rules=DerivationRules(publish_ni_number=True)).person.ni_number == "QQ123456C"
 
 
 # Away

@@ -8,11 +8,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.people.derivation.hierarchy import derive_place
+from services.people.derivation.hierarchy import derive_org_unit
 from services.people.derivation.restriction import EVERYONE, Post, Restriction
-from services.people.derivation.result import Rules
-from services.people.domain import derive
-from services.people.duplicates.rules import Identity, agreement, identity_of, spelt, stands_for
+from services.people.derivation.result import DerivationRules
+from services.people.domain import derive_person
+from services.people.duplicates.rules import Identity, agreeing_columns, build_identity, normalise_name, choose_primary
 from shared.config.people import PeopleSettings
 from shared.events import Person
 from shared.facts import Fact, Version
@@ -59,10 +59,10 @@ def test_what_is_left_out_stands_above_what_is_chosen() -> None:
 
 
 def test_an_employee_whose_last_job_has_lapsed_is_judged_by_it() -> None:
-    rules = Rules(restriction(exclude={"payrolls": ["Bank"]}))
+    rules = DerivationRules(restriction(exclude={"payrolls": ["Bank"]}))
     lapsed = assignment(start=TODAY, payroll_name="Bank", user_assignment_status="Inactive Not Worked")
     facts = (person(), assignment(end=YESTERDAY, payroll_name="Bank"), lapsed)
-    assert [derive("1", facts, day, rules=rules).person.state for day in (YESTERDAY, TODAY)] == ["out_of_scope"] * 2
+    assert [derive_person("1", facts, day, rules=rules).person.state for day in (YESTERDAY, TODAY)] == ["out_of_scope"] * 2
 
 
 def test_one_without_a_job_is_wanted_unless_the_trust_says_whom_it_wants() -> None:
@@ -75,11 +75,11 @@ def test_a_blank_value_of_a_job_is_chosen_by_nothing() -> None:
     assert not restriction(include={"payrolls": ["Monthly"]}).admits([Post()])
 
 
-RULES = Rules(restriction(include={"payrolls": ["Monthly"]}))
+RULES = DerivationRules(restriction(include={"payrolls": ["Monthly"]}))
 
 
 def state(*facts: Fact, day: date = TODAY) -> str:
-    return derive("1", facts, day, rules=RULES).person.state
+    return derive_person("1", facts, day, rules=RULES).person.state
 
 
 def test_an_applicant_is_judged_by_the_application_and_an_employee_by_the_jobs_in_force() -> None:
@@ -118,17 +118,17 @@ SELF = Identity("QQ123456C", "1990-01-15", frozenset({"mockford"}))
     ],
 )
 def test_two_of_three_in_common_are_a_suspicion(other: Identity, agree: tuple[str, ...]) -> None:
-    assert agreement(SELF, other) == agreement(other, SELF) == agree
+    assert agreeing_columns(SELF, other) == agreeing_columns(other, SELF) == agree
 
 
 def test_nothing_in_common_because_nothing_is_known_is_no_agreement() -> None:
-    assert agreement(Identity(), Identity()) == ()
+    assert agreeing_columns(Identity(), Identity()) == ()
     assert Identity("QQ123456C").digest == ""
 
 
 @pytest.mark.parametrize("name", ["O'Placeholder", "o placeholder", "O-PLACEHOLDER"])
 def test_spelling_makes_no_difference_to_a_name(name: str) -> None:
-    assert spelt(name) == "oplaceholder"
+    assert normalise_name(name) == "oplaceholder"
 
 
 def test_an_identity_has_the_name_before_and_the_names_of_earlier_slices() -> None:
@@ -137,13 +137,13 @@ def test_an_identity_has_the_name_before_and_the_names_of_earlier_slices() -> No
         person(start=TODAY, last_name="Mockford", previous_last_name="Sampleton", ni_number=" qq 12 34 56 c "),
         person(start=TOMORROW, last_name="Tomorrow"),
     ]
-    now = identity_of(facts, TODAY)
+    now = build_identity(facts, TODAY)
     assert (now.names, now.ni_number) == (frozenset({"rowan", "mockford", "sampleton"}), "QQ123456C")
-    assert identity_of(facts[2:], TODAY).names == frozenset({"tomorrow"})
+    assert build_identity(facts[2:], TODAY).names == frozenset({"tomorrow"})
 
 
 def test_a_temporary_ni_number_is_none() -> None:
-    assert identity_of([person(ni_number="TN010190M0")], TODAY).ni_number == ""
+    assert build_identity([person(ni_number="TN010190M0")], TODAY).ni_number == ""
 
 
 def record(person_id: str, state: Any, hired: str = "") -> Person:
@@ -152,15 +152,15 @@ def record(person_id: str, state: Any, hired: str = "") -> Person:
 
 def test_an_employee_stands_for_the_human_before_an_applicant_before_a_leaver() -> None:
     group = [record("1", "leaver", "2026"), record("2", "applicant"), record("3", "employee", "2001")]
-    assert stands_for(group) == "3"
-    assert stands_for(group[:2]) == "2"
-    assert stands_for([*group, record("4", "employee", "2025")]) == "4"
-    assert stands_for([record("6", "employee"), record("5", "employee")]) == "5"
+    assert choose_primary(group) == "3"
+    assert choose_primary(group[:2]) == "2"
+    assert choose_primary([*group, record("4", "employee", "2025")]) == "4"
+    assert choose_primary([record("6", "employee"), record("5", "employee")]) == "5"
 
 
 @given(st.permutations([record("1", "leaver"), record("2", "employee", "2020"), record("3", "employee", "2020")]))
 def test_the_same_record_stands_for_a_human_whatever_the_order(group: list[Person]) -> None:
-    assert stands_for(group) == "2"
+    assert choose_primary(group) == "2"
 
 
 # Places
@@ -175,7 +175,7 @@ def post(start: date, end: date | None = None, name: str = "Nurse") -> Fact:
 
 def test_a_post_is_active_from_its_first_day_to_its_last_and_keeps_its_name() -> None:
     facts = [post(TODAY, TODAY)]
-    found = [derive_place("position", facts, day) for day in (YESTERDAY, TODAY, TOMORROW)]
+    found = [derive_org_unit("position", facts, day) for day in (YESTERDAY, TODAY, TOMORROW)]
     assert [(one.item.name, one.item.active, one.due) for one in found] == [
         ("Nurse", False, TODAY), ("Nurse", True, TOMORROW), ("Nurse", False, None),
     ]  # fmt: skip
@@ -183,15 +183,15 @@ def test_a_post_is_active_from_its_first_day_to_its_last_and_keeps_its_name() ->
 
 def test_of_overlapping_slices_of_a_post_the_later_one_speaks() -> None:
     facts = [post(YESTERDAY, name="Old"), post(TODAY, name="New"), post(TOMORROW, name="Next")]
-    assert [derive_place("position", facts, day).item.name for day in (YESTERDAY, TODAY, TOMORROW)] == [
+    assert [derive_org_unit("position", facts, day).item.name for day in (YESTERDAY, TODAY, TOMORROW)] == [
         "Old", "New", "Next",
     ]  # fmt: skip
     assert (
-        derive_place("position", [post(TOMORROW, TOMORROW), post(YESTERDAY, YESTERDAY, "Ended")], TODAY).item.name
+        derive_org_unit("position", [post(TOMORROW, TOMORROW), post(YESTERDAY, YESTERDAY, "Ended")], TODAY).item.name
         == "Ended"
     )
 
 
 def test_a_slice_of_a_post_in_force_stands_above_a_later_one_that_has_ended() -> None:
     facts = [post(date(2020, 1, 1), name="Open"), post(YESTERDAY, YESTERDAY, "Ended")]
-    assert derive_place("position", facts, TODAY).item.name == "Open"
+    assert derive_org_unit("position", facts, TODAY).item.name == "Open"

@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from services.people.derivation import transitions
-from services.people.derivation.result import Derived, with_cause
-from services.people.derivation.transitions import difference, revised
-from services.people.domain import derive
+from services.people.derivation.result import DerivedPerson, with_cause
+from services.people.derivation.transitions import event_for_change, with_revision
+from services.people.domain import derive_person
 from shared import events
 from shared.events import Cause, Person, PersonState
 from shared.facts import Fact, Version
@@ -70,8 +70,8 @@ def application(status: str = "Offered Post Conditional", start: date = LONG_AGO
     return assignment("A", status, start, system="OFFER", end=end, number="8200001")
 
 
-def on(day: date, *facts: Fact) -> Derived:
-    return derive(PERSON, facts, day)
+def on(day: date, *facts: Fact) -> DerivedPerson:
+    return derive_person(PERSON, facts, day)
 
 
 def state(*facts: Fact, day: date = TODAY) -> PersonState:
@@ -124,14 +124,14 @@ TOLD = {
     ("old", "new"), [pair for pair in product(get_args(PersonState), repeat=2) if len({*pair}) > 1]
 )
 def test_each_change_of_state_is_told_by_its_event(old: PersonState, new: PersonState) -> None:
-    told = difference(Person(person_id=PERSON, state=old), Person(person_id=PERSON, state=new))
+    told = event_for_change(Person(person_id=PERSON, state=old), Person(person_id=PERSON, state=new))
     assert (told.__name__ if told else None) == TOLD[old, new]
 
 
 @pytest.mark.parametrize("now", get_args(PersonState))
 def test_someone_never_seen_before_is_like_someone_unknown(now: PersonState) -> None:
     after = Person(person_id=PERSON, state=now)
-    assert difference(None, after) is difference(Person(person_id=PERSON, state="unknown"), after)
+    assert event_for_change(None, after) is event_for_change(Person(person_id=PERSON, state="unknown"), after)
 
 
 @pytest.mark.parametrize(
@@ -147,8 +147,8 @@ def test_someone_never_seen_before_is_like_someone_unknown(now: PersonState) -> 
 )
 def test_changed_details_are_told_of_those_who_have_an_account(now: PersonState, event: object) -> None:
     before = Person(person_id=PERSON, state=now, last_name="Placeholder", revision=3)
-    assert difference(before, revised(before, 0)) is None
-    assert difference(before, Person(person_id=PERSON, state=now, last_name="Other")) is event
+    assert event_for_change(before, with_revision(before, 0)) is None
+    assert event_for_change(before, Person(person_id=PERSON, state=now, last_name="Other")) is event
 
 
 # Applicants
@@ -176,7 +176,7 @@ def test_an_offer_counts_from_its_day_on_and_until_its_last() -> None:
 
 def test_a_deleted_application_withdraws_the_applicant() -> None:
     before, after = on(TODAY, person("APL"), application()), on(TODAY, person("APL"))
-    assert difference(before.person, after.person) is events.ApplicantWithdrawn
+    assert event_for_change(before.person, after.person) is events.ApplicantWithdrawn
 
 
 def test_a_deleted_person_is_unknown_whatever_assignments_are_left() -> None:
@@ -216,7 +216,7 @@ def test_a_future_hire_is_an_applicant_until_the_second_slice_begins() -> None:
     today, tomorrow = on(TODAY, *facts), on(TOMORROW, *facts)
     assert (today.person.state, today.due) == ("applicant", TOMORROW)
     assert (tomorrow.person.state, tomorrow.due) == ("employee", None)
-    assert difference(today.person, tomorrow.person) is events.EmployeeHired
+    assert event_for_change(today.person, tomorrow.person) is events.EmployeeHired
 
 
 def test_a_later_slice_speaks_from_its_day_on() -> None:
@@ -257,7 +257,7 @@ def test_the_person_type_alone_makes_a_leaver(kind: str) -> None:
 def test_a_new_slice_without_termination_date_is_a_rehire() -> None:
     gone = person(end=YESTERDAY, left=TODAY - timedelta(days=9))
     before, after = on(YESTERDAY, gone), on(TODAY, gone, person(start=TODAY))
-    assert difference(before.person, after.person) is events.EmployeeRehired
+    assert event_for_change(before.person, after.person) is events.EmployeeRehired
 
 
 @pytest.mark.parametrize("end", ["4712-12-31", "9999-12-31"])
@@ -415,17 +415,17 @@ def slices(draw: st.DrawFn) -> list[Fact]:
 @given(slices().flatmap(lambda facts: st.tuples(st.just(facts), st.permutations(facts))), days)
 def test_the_order_of_facts_does_not_matter(both: tuple[Sequence[Fact], Sequence[Fact]], day: date) -> None:
     given_order, other = both
-    assert derive(PERSON, other, day) == derive(PERSON, given_order, day)
+    assert derive_person(PERSON, other, day) == derive_person(PERSON, given_order, day)
 
 
 @given(slices())
 def test_nothing_changes_before_the_day_that_due_names(facts: Sequence[Fact]) -> None:
     day = DAYS[0] - timedelta(days=1)
     last = DAYS[-1] + timedelta(days=3)
-    derived = derive(PERSON, facts, day)
+    derived = derive_person(PERSON, facts, day)
     while day < last:
         day += timedelta(days=1)
-        now = derive(PERSON, facts, day)
+        now = derive_person(PERSON, facts, day)
         if derived.due is None or day < derived.due:
             assert now == derived
         else:
@@ -437,8 +437,8 @@ def test_nothing_changes_before_the_day_that_due_names(facts: Sequence[Fact]) ->
 
 @given(slices(), days)
 def test_an_event_tells_every_difference_and_only_differences(facts: Sequence[Fact], day: date) -> None:
-    before, after = derive(PERSON, facts, day).person, derive(PERSON, facts, day + timedelta(days=2)).person
-    event = difference(before, after)
+    before, after = derive_person(PERSON, facts, day).person, derive_person(PERSON, facts, day + timedelta(days=2)).person
+    event = event_for_change(before, after)
     if before == after:
         assert event is None
     elif {before.state, after.state} - {"unknown", "out_of_scope"}:

@@ -12,15 +12,15 @@ from shared.config.mappings import (
     SOURCES,
     Acceptance,
     AcceptanceRule,
-    Dates,
+    DateRules,
     MappingSet,
     Renewal,
-    Row,
-    as_yaml,
-    from_yaml,
-    of_config,
+    MappingRow,
+    mappings_to_yaml,
+    mappings_from_yaml,
+    mappings_from_config,
 )
-from shared.cstf import SUBJECTS, CoreSkill, subject_of
+from shared.cstf import SUBJECTS, CoreSkill, parse_core_skill
 from shared.errors import DecisionError
 
 
@@ -63,7 +63,7 @@ from shared.errors import DecisionError
     ],
 )
 def test_a_national_name_tells_subject_level_and_period(name: str, skill: CoreSkill) -> None:
-    assert subject_of(f"NHS|CSTF|{name}") == skill
+    assert parse_core_skill(f"NHS|CSTF|{name}") == skill
 
 
 def test_all_eleven_subjects_have_a_name_of_their_own() -> None:
@@ -72,11 +72,11 @@ def test_all_eleven_subjects_have_a_name_of_their_own() -> None:
 
 @pytest.mark.parametrize("name", ["NHS|CSTF|Cooking - 1 Year|", "999|LOCAL|Fire Safety|", "Fire Safety", ""])
 def test_what_is_of_none_of_the_subjects_is_none(name: str) -> None:
-    assert subject_of(name) is None
+    assert parse_core_skill(name) is None
 
 
 def test_versions_of_a_competence_differ_in_period_only() -> None:
-    kinds = {kind.kind for n in ("2 Years", "1 Year", "") if (kind := subject_of(f"NHS|CSTF|Fire Safety - {n}|"))}
+    kinds = {kind.kind for n in ("2 Years", "1 Year", "") if (kind := parse_core_skill(f"NHS|CSTF|Fire Safety - {n}|"))}
     assert len(kinds) == 1
 
 
@@ -90,7 +90,7 @@ ACCEPTED: dict[str, Any] = {
 
 
 @st.composite
-def rows(draw: st.DrawFn) -> Row:
+def rows(draw: st.DrawFn) -> MappingRow:
     days = sorted(draw(st.lists(st.dates(), min_size=2, max_size=2)))
     expiry = draw(st.sampled_from(["lms", "esr", "local"]))
     said = {
@@ -104,7 +104,7 @@ def rows(draw: st.DrawFn) -> Row:
         "expiry": expiry,
         "period": draw(st.just("") | PERIODS) if expiry == "local" else "",
     }
-    return Row.model_validate(said)
+    return MappingRow.model_validate(said)
 
 
 SETS = st.builds(
@@ -116,7 +116,7 @@ SETS = st.builds(
     ).map(tuple),
     for_esr=st.lists(TEXTS, max_size=3).map(tuple),
     dates=st.builds(
-        Dates,
+        DateRules,
         when_they_differ=st.sampled_from(["newest", "esr", "lms"]),
         same_within_days=st.integers(0, 31),
         months=st.sampled_from(["last-day-stays", "shorten", "overflow"]),
@@ -140,12 +140,12 @@ SETS = st.builds(
 
 @given(SETS)
 def test_what_is_written_as_yaml_is_read_again_without_loss(said: MappingSet) -> None:
-    assert from_yaml(as_yaml(said)) == said
+    assert mappings_from_yaml(mappings_to_yaml(said)) == said
 
 
 def test_ids_and_dates_are_read_as_they_are_written_with_quotation_marks_or_without() -> None:
     written = "mappings: [{competence_id: 0031, certification: 12, from: 2026-04-01, until: '2027-03-31'}]"
-    (row,) = from_yaml(written).mappings
+    (row,) = mappings_from_yaml(written).mappings
     assert (row.competence_id, row.certification) == ("0031", "12")
     assert (row.starts, row.until) == (date(2026, 4, 1), date(2027, 3, 31))
 
@@ -155,7 +155,7 @@ def test_ids_and_dates_are_read_as_they_are_written_with_quotation_marks_or_with
     [("31/03/2026", date(2026, 3, 31)), ("02/03/2026", date(2026, 3, 2)), ("1.4.2026", date(2026, 4, 1))],
 )
 def test_a_day_may_be_written_as_in_britain(written: str, day: date) -> None:
-    (row,) = from_yaml(f"mappings: [{{competence: A, certification: X, from: {written}}}]").mappings
+    (row,) = mappings_from_yaml(f"mappings: [{{competence: A, certification: X, from: {written}}}]").mappings
     assert row.starts == day
 
 
@@ -173,7 +173,7 @@ def test_a_day_may_be_written_as_in_britain(written: str, day: date) -> None:
 )
 def test_a_slip_in_the_file_is_told_with_its_line(written: str, told: str) -> None:
     with pytest.raises(DecisionError) as refused:
-        from_yaml(written)
+        mappings_from_yaml(written)
     assert told in refused.value.sentence
 
 
@@ -200,15 +200,15 @@ def test_a_slip_in_the_file_is_told_with_its_line(written: str, told: str) -> No
 )
 def test_what_cannot_be_meant_is_refused_with_its_place(written: str, place: str) -> None:
     with pytest.raises(DecisionError, match=place):
-        from_yaml(written)
+        mappings_from_yaml(written)
 
 
 def test_an_empty_file_says_no_mappings() -> None:
-    assert from_yaml("") == MappingSet()
+    assert mappings_from_yaml("") == MappingSet()
 
 
 def test_mappings_of_bridge_yaml_go_both_ways_and_all_of_them_to_esr() -> None:
-    said = of_config(
+    said = mappings_from_config(
         [
             Mapping(competence="NHS|CSTF|Fire Safety - 1 Year|", certification="FIRE"),
             Mapping(competence="999|LOCAL|Cooking|", certification="COOK"),

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from shared.config.reading import Reading, read_settings
-from shared.settings.parts import parts_of
+from shared.config.reading import LoadedSettings, read_settings
+from shared.settings.parts import split_config
 
 WRONG = """\
 trusts:
@@ -22,13 +22,13 @@ consol: {}
 """
 
 
-def read(folder: Path, text: str) -> Reading:
+def read(folder: Path, text: str) -> LoadedSettings:
     (folder / "bridge.yaml").write_text(text)
     return read_settings(folder / "bridge.yaml")
 
 
-def told(reading: Reading, folder: Path) -> list[str]:
-    return [str(fault).removeprefix(f"{folder}/") for fault in reading.all_faults]
+def told(reading: LoadedSettings, folder: Path) -> list[str]:
+    return [str(fault).removeprefix(f"{folder}/") for fault in reading.all_errors]
 
 
 def test_each_fault_is_told_with_its_line_and_a_remedy(tmp_path: Path) -> None:
@@ -61,7 +61,7 @@ def test_trusts_stand_in_one_file_in_a_folder_or_in_both(tmp_path: Path) -> None
     reading = read(tmp_path, "trusts: [{vpd: 991}]\ntrusts_from: more\n")
     assert [one.vpd for one in reading.sections] == ["991", "992", "993"]
     assert [one.vpd for one in read(tmp_path, "trusts_from: more\n").sections] == ["992", "993"]
-    assert not reading.all_faults
+    assert not reading.all_errors
 
 
 def test_a_fault_in_a_file_of_its_own_is_told_with_that_file(tmp_path: Path) -> None:
@@ -91,7 +91,7 @@ def test_a_forgotten_dash_hides_no_trust(tmp_path: Path) -> None:
         "bridge.yaml:5: trusts.0.vpd: is given twice on lines 2 and 5. Keep one, or begin the second entry with a dash."
     ]
     assert [(one.vpd, one.trust is not None) for one in reading.sections] == [("", False), ("993", True)]
-    assert not parts_of(reading).whole  # so that nobody takes 991 for a trust that has left
+    assert not split_config(reading).whole  # so that nobody takes 991 for a trust that has left
 
 
 def test_a_repeated_key_within_one_trust_is_that_trusts_fault_alone(tmp_path: Path) -> None:
@@ -113,23 +113,23 @@ def test_what_is_merged_from_elsewhere_may_be_said_otherwise(tmp_path: Path) -> 
     text = "trusts:\n- &one {vpd: 991, name: First}\n- <<: *one\n  vpd: 992\n"
     reading = read(tmp_path, text)
     assert [one.trust and (one.vpd, one.trust.name) for one in reading.sections] == [("991", "First"), ("992", "First")]
-    assert not reading.all_faults
+    assert not reading.all_errors
 
 
 @pytest.mark.parametrize("text", ["trusts:\n\t- vpd: 991\n", "trusts:\n- vpd: 991\n\tname: First\n"])
 def test_a_tab_as_indentation_is_named(tmp_path: Path, text: str) -> None:
-    (fault,) = read(tmp_path, text).all_faults
+    (fault,) = read(tmp_path, text).all_errors
     line = 1 + text[: text.index("\t")].count("\n")
     assert (fault.line, fault.text) == (line, f"is not valid YAML: line {line} is indented with a tab; use blanks")
 
 
 def test_a_control_character_is_named_with_its_line(tmp_path: Path) -> None:
-    (fault,) = read(tmp_path, "trusts:\n- vpd: 991\n  name: \x1b\n").all_faults
+    (fault,) = read(tmp_path, "trusts:\n- vpd: 991\n  name: \x1b\n").all_errors
     assert (fault.line, fault.text) == (3, "is not valid YAML: line 3 holds a control character")
 
 
 def test_a_folder_that_is_not_there_is_named(tmp_path: Path) -> None:
-    (fault,) = read(tmp_path, "trusts_from: more\n").all_faults
+    (fault,) = read(tmp_path, "trusts_from: more\n").all_errors
     assert (fault.place, fault.text) == (
         "trusts_from",
         f"{tmp_path / 'more'} cannot be read: No such file or directory",
@@ -138,8 +138,8 @@ def test_a_folder_that_is_not_there_is_named(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("text", ["", "trusts: []\n", "console: {}\n"])
 def test_a_file_without_a_trust_is_a_fault(tmp_path: Path, text: str) -> None:
-    assert len(read(tmp_path, text).all_faults) == 1
+    assert len(read(tmp_path, text).all_errors) == 1
 
 
 def test_settings_that_repeat_themselves_are_read_once(tmp_path: Path) -> None:
-    assert read(tmp_path, "trusts: &all [{vpd: 991, mappings: *all}]\n").all_faults
+    assert read(tmp_path, "trusts: &all [{vpd: 991, mappings: *all}]\n").all_errors

@@ -22,7 +22,7 @@ ODD = ["", " ", "\u00a0", " x", "x ", "\0", "\r", "\ufffd", "20240431", "2024040
 
 def closely(row: RowFormat, text: str) -> tuple[dict[str, str], list[tuple[str, str | None]]]:
     plain = text.translate(row._signs) if row._signs else text  # as a row that does not fit is read again
-    fields, faults = row._read_closely(plain.split("~"), 7)
+    fields, faults = row._read_by_column(plain.split("~"), 7)
     return fields, [(fault.code, fault.column) for fault in faults]
 
 
@@ -53,14 +53,14 @@ def test_both_ways_of_checking_fields_say_the_same(profile: Profile, data: st.Da
         fields[name] = data.draw(
             st.sampled_from([*ODD, "2024-04-31", "2024-04-01", "a~b", "\x85"]) | st.text(max_size=4)
         )
-    assert row.check(fields) == row._check_closely(fields)
+    assert row.check(fields) == row._check_by_column(fields)
 
 
 @pytest.mark.parametrize(("profile", "code"), [(one, code) for one in (CSTF, GDW) for code in sorted(one.rows)])
 def test_a_sound_row_is_read_at_one_go(profile: Profile, code: str) -> None:
     row = profile.rows[code]
     assert row_pattern(row.layout, "~").fullmatch(row.line(plain_record(profile, code)))
-    assert row._is_sound(plain_record(profile, code))
+    assert row._is_valid(plain_record(profile, code))
 
 
 def table_row(column: Column) -> RowFormat:

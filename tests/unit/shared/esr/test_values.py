@@ -96,7 +96,7 @@ def test_a_time_that_no_clock_shows_is_none_however_many_good_ones_came_before(c
 
 
 def test_a_table_stays_bounded_and_right_when_it_is_full(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(values, "_TABLE_LIMIT", 3)
+    monkeypatch.setattr(values, "_MAX_CACHE_ENTRIES", 3)
     table = IsoTable([DATE], ["47121231"])
     for day in range(1, 29):
         assert table[f"202603{day:02d}"] == f"2026-03-{day:02d}"

@@ -4,7 +4,7 @@ import json
 from dataclasses import replace
 from typing import Any
 
-from shared.lms.driver_state import Entries
+from shared.lms.driver_state import StateEntries
 from shared.lms.writer_port import Account
 
 
@@ -15,7 +15,7 @@ class Shelf:
     async def load(self) -> dict[str, Any]:
         return {key: json.loads(value) for key, value in self.entries.items()}
 
-    async def save(self, changed: Entries) -> None:
+    async def save(self, changed: StateEntries) -> None:
         for key, value in changed.items():
             if value is None:
                 self.entries.pop(key, None)
@@ -30,8 +30,8 @@ class Records:
         self._account = account
         self.shelves: dict[str, Shelf] = {}
 
-    async def held(self, idnumber: str) -> Account | None:
+    async def get_account(self, idnumber: str) -> Account | None:
         return replace(self._account, idnumber=idnumber)
 
-    def notebook(self, driver: str) -> Shelf:
+    def driver_storage(self, driver: str) -> Shelf:
         return self.shelves.setdefault(driver, Shelf())

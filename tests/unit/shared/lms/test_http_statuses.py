@@ -6,14 +6,14 @@ from pathlib import Path
 import httpx2
 import pytest
 
-from sandbox.totara.http import TOKEN, create_app
+from sandbox.totara.http import TOKEN_PATH, create_app
 from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.sandbox.writer import SandboxDriver
-from shared.lms.products.totara.client import TotaraCall
+from shared.lms.products.totara.client import TotaraClient
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
-from shared.lms.products.totara.plugin_client import PluginByGraphql, PluginByRest
+from shared.lms.products.totara.plugin_client import GraphqlPluginClient, RestPluginClient
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
-from shared.lms.web_services.client import MoodleCall
+from shared.lms.web_services.client import MoodleClient
 from shared.lms.writer_port import Certification
 from tests.unit.shared.lms.conformance.rig_totara import GRAPHQL, new_graphql, new_plugin, new_site
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, ZOE
@@ -25,13 +25,13 @@ STATUS = {"query": "query { totara_webapi_status { status } }"}
 
 
 def create_moodle(transport):
-    return MoodleCall("https://lms.example", lambda: "token", timeout=1, variables=50, transport=transport)
+    return MoodleClient("https://lms.example", lambda: "token", timeout=1, variables=50, transport=transport)
 
 
 CLIENTS = {
-    "totara": lambda transport: TotaraCall(GRAPHQL, str, transport).ask(STATUS),
-    "plugin by GraphQL": lambda transport: PluginByGraphql(TotaraCall(GRAPHQL, str, transport)).ask("site"),
-    "plugin by REST": lambda transport: PluginByRest(create_moodle(transport)).ask("site"),
+    "totara": lambda transport: TotaraClient(GRAPHQL, str, transport).request(STATUS),
+    "plugin by GraphQL": lambda transport: GraphqlPluginClient(TotaraClient(GRAPHQL, str, transport)).request("site"),
+    "plugin by REST": lambda transport: RestPluginClient(create_moodle(transport)).request("site"),
     "moodle": lambda transport: create_moodle(transport).ask("core_webservice_get_site_info"),
     "sandbox": lambda transport: SandboxDriver("https://lms.example", "token", transport).ensure_account([ZOE]),
 }
@@ -40,7 +40,7 @@ each_client = pytest.mark.parametrize("call", CLIENTS.values(), ids=CLIENTS)
 
 def answering(status, headers):
     def answer(request):
-        if request.url.path == TOKEN:
+        if request.url.path == TOKEN_PATH:
             return httpx2.Response(200, json={"access_token": "token"})
         return httpx2.Response(status, headers=headers, text="canary")
 
@@ -110,8 +110,8 @@ async def test_retry_after_in_the_middle_of_a_batch_is_not_lost():
     responses = [httpx2.Response(200, json={"access_token": "token"}), httpx2.Response(200, json=[{"data": {}}])]
     responses.append(httpx2.Response(429, headers={"Retry-After": "900"}))
     settings = GRAPHQL.model_copy(update={"graphql": GRAPHQL.graphql.model_copy(update={"batch": 1})})
-    call = TotaraCall(settings, str, httpx2.MockTransport(lambda _: responses.pop(0)))
-    assert [reply.undecided for reply in await call.mutate([STATUS, STATUS])] == [False, True]
+    call = TotaraClient(settings, str, httpx2.MockTransport(lambda _: responses.pop(0)))
+    assert [reply.is_outcome_unknown for reply in await call.mutate([STATUS, STATUS])] == [False, True]
     with pytest.raises(LmsBusyError) as refusal:
-        await call.ask(STATUS)
+        await call.request(STATUS)
     assert 600 < refusal.value.retry_after_seconds <= 900

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from shared.config.lms import LmsSettings
-from shared.lms.product import Reads
+from shared.lms.product import FeedContent
 from shared.lms.registry import DEFAULT_DRIVER, PRODUCTS, list_drivers, list_feeds
 from shared.lms.settings import SiteSettings
 
@@ -75,8 +75,8 @@ def test_the_files_of_each_feed_can_be_recognised() -> None:
     prefixes = []
     for product in PRODUCTS:
         for feed in product.feeds:
-            assert Reads.COMPLETIONS | Reads.STATUSES not in feed.reads
-            if feed.reads & (Reads.COMPLETIONS | Reads.STATUSES):
+            assert FeedContent.COMPLETIONS | FeedContent.STATUSES not in feed.reads
+            if feed.reads & (FeedContent.COMPLETIONS | FeedContent.STATUSES):
                 assert feed.file_prefix.startswith(f"api-{product.name}-") or feed.file_prefix == "moodle-"
                 prefixes.append(feed.file_prefix)
     assert len(set(prefixes)) == len(prefixes)

@@ -308,7 +308,7 @@ async def test_pauses_double_up_to_a_limit_with_jitter_and_begin_anew_after_succ
         pauses.append(seconds)
 
     monkeypatch.setattr(module, "asyncio", SimpleNamespace(sleep=sleep))
-    delays = module._Delays()
+    delays = module._ExponentialBackoff()
     for _ in range(12):
         await delays.wait()
     full = [min(FIRST_DELAY * 2**number, LONGEST_DELAY) for number in range(12)]

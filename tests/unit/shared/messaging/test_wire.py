@@ -12,7 +12,7 @@ from pamqp import frame
 from pamqp.commands import Basic
 from pamqp.header import ContentHeader
 
-from shared.messaging.frames import KEPT, Frames
+from shared.messaging.frames import MAX_CACHED_ENCODINGS, FrameEncoder
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS, RECORDS
 from shared.messaging.wire import from_delivery, from_frames
@@ -50,7 +50,7 @@ CHANNEL = 7
 
 def frames_of(message: Message, *, mandatory: bool = False, frame_max: int = MOST) -> list[Any]:
     """Return the frames of a message as the client library's own decoder reads them."""
-    sent = Frames(CHANNEL, frame_max, lambda *_: mandatory).of(message)
+    sent = FrameEncoder(CHANNEL, frame_max, lambda *_: mandatory).encode(message)
     found = []
     while sent:
         size, channel, one = frame.unmarshal(sent)
@@ -245,15 +245,15 @@ def test_messages_that_differ_in_one_thing_only_are_not_mixed_up(name: str, exch
     one = record(exchange=exchange, type="a", address="b", stream="c", file="d", code="e", reason="f", queue="g")
     value = getattr(one, name)
     other = msgspec.structs.replace(one, **{name: value + 1 if isinstance(value, int) else value + value[:1]})
-    encoder = Frames(CHANNEL, MOST, lambda *_: False)
-    assert encoder.of(one) == Frames(CHANNEL, MOST, lambda *_: False).of(one)
-    assert encoder.of(other) == Frames(CHANNEL, MOST, lambda *_: False).of(other)
+    encoder = FrameEncoder(CHANNEL, MOST, lambda *_: False)
+    assert encoder.encode(one) == FrameEncoder(CHANNEL, MOST, lambda *_: False).encode(one)
+    assert encoder.encode(other) == FrameEncoder(CHANNEL, MOST, lambda *_: False).encode(other)
 
 
 def test_more_kinds_of_message_than_are_kept_come_out_right_too() -> None:
-    encoder = Frames(CHANNEL, MOST, lambda *_: False)
-    said = [record(type=f"person.{number}", file_no=number) for number in range(KEPT + 10)] * 2
-    assert [encoder.of(one) for one in said] == [Frames(CHANNEL, MOST, lambda *_: False).of(one) for one in said]
+    encoder = FrameEncoder(CHANNEL, MOST, lambda *_: False)
+    said = [record(type=f"person.{number}", file_no=number) for number in range(MAX_CACHED_ENCODINGS + 10)] * 2
+    assert [encoder.encode(one) for one in said] == [FrameEncoder(CHANNEL, MOST, lambda *_: False).encode(one) for one in said]
 
 
 @pytest.mark.parametrize("size", [0, 1, MOST - 9, MOST - 8, MOST - 7, 3 * MOST, 1_000_000])

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from shared.saved.days import moment_of, order_of
+from shared.saved.days import parse_datetime, detect_date_order
 
 DAY = datetime(2026, 3, 2)  # noqa: DTZ001
 AFTERNOON = datetime(2026, 3, 2, 14, 22)  # noqa: DTZ001
@@ -21,7 +21,7 @@ AFTERNOON = datetime(2026, 3, 2, 14, 22)  # noqa: DTZ001
     ],
 )  # fmt: skip
 def test_a_day_in_every_usual_form_is_that_day(said: str) -> None:
-    assert moment_of(said) == DAY
+    assert parse_datetime(said) == DAY
 
 
 @pytest.mark.parametrize(
@@ -32,7 +32,7 @@ def test_a_day_in_every_usual_form_is_that_day(said: str) -> None:
     ],
 )  # fmt: skip
 def test_a_time_beside_the_day_is_told_too(said: str) -> None:
-    assert moment_of(said) == AFTERNOON
+    assert parse_datetime(said) == AFTERNOON
 
 
 @pytest.mark.parametrize(
@@ -41,7 +41,7 @@ def test_a_time_beside_the_day_is_told_too(said: str) -> None:
      "2 March 2026, 14:22 PM", "2 March 2026 25:00", "٠٢/٠٣/٢٠٢٦", "V-2/3/2026", ""],
 )  # fmt: skip
 def test_what_is_no_day_is_none(said: str) -> None:
-    assert moment_of(said) is None
+    assert parse_datetime(said) is None
 
 
 @pytest.mark.parametrize(
@@ -49,17 +49,17 @@ def test_what_is_no_day_is_none(said: str) -> None:
 )
 def test_a_year_of_two_digits_follows_a_rule(said: str, year: int, born: int) -> None:
     text = f"04/05/{said}"
-    assert (moment_of(text), moment_of(text, birth=True)) == (datetime(year, 5, 4), datetime(born, 5, 4))  # noqa: DTZ001
+    assert (parse_datetime(text), parse_datetime(text, birth=True)) == (datetime(year, 5, 4), datetime(born, 5, 4))  # noqa: DTZ001
 
 
 @given(day=st.dates(min_value=date(1930, 1, 1), max_value=date(2069, 12, 31)))
 def test_a_day_written_in_any_form_is_read_as_itself(day: date) -> None:
     for form in ("%d/%m/%Y", "%A, %d %B %Y, %I:%M %p", "%d %b %Y", "%Y-%m-%d", "%B %d, %Y"):
-        told = moment_of(day.strftime(form))
+        told = parse_datetime(day.strftime(form))
         assert told is not None
         assert told.date() == day
 
 
 def test_numbers_tell_whether_the_month_stands_first_where_they_can() -> None:
     said = ["31/01/2026", "01/31/2026", "1/2/2026", "2026-01-31", "13/13/2026", "soon"]
-    assert [order_of(one) for one in said] == ["day", "month", None, None, None, None]
+    assert [detect_date_order(one) for one in said] == ["day", "month", None, None, None, None]

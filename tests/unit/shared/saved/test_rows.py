@@ -10,10 +10,10 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from shared.lms.files import OWN, load_lms_profile
-from shared.saved.rows import LONGEST_ROW, LONGEST_VALUE, Row, UnreadableFileError, read_rows
+from shared.lms.files import NATIVE_PROFILE_NAME, load_lms_profile
+from shared.saved.rows import MAX_ROW_BYTES, MAX_VALUE_CHARACTERS, Row, UnreadableFileError, read_rows
 
-PROFILE = load_lms_profile(OWN)
+PROFILE = load_lms_profile(NATIVE_PROFILE_NAME)
 CHUNK = 64 * 1024
 
 
@@ -73,12 +73,12 @@ def test_a_quotation_mark_that_is_never_closed_is_l004_where_its_row_begins() ->
 
 
 def test_a_value_or_row_that_is_too_long_is_l004_where_its_row_begins() -> None:
-    long = b"x" * LONGEST_VALUE
+    long = b"x" * MAX_VALUE_CHARACTERS
     assert len(rows(b"a\n" + b",".join([long] * 7) + b"\n")) == 2
     assert refused(b"a\n\n" + long + b"x\n") == ("L004", 3)
     assert refused(b"a\n" + b",".join([long] * 9) + b"\n") == ("L004", 2)
-    assert refused(b'a\n"' + b"xyz\n" * (LONGEST_ROW // 4 + 1)) == ("L004", 2)
-    lines = b'"' + b"x" * (LONGEST_VALUE - 1) + b'\n"'
+    assert refused(b'a\n"' + b"xyz\n" * (MAX_ROW_BYTES // 4 + 1)) == ("L004", 2)
+    lines = b'"' + b"x" * (MAX_VALUE_CHARACTERS - 1) + b'\n"'
     assert len(rows(b"a\n" + b",".join([lines] * 7))) == 2
     assert refused(b"a\n" + b",".join([lines] * 8)) == ("L004", 2)
 
@@ -119,7 +119,7 @@ def test_a_quoted_value_of_100_mb_is_l004_before_it_fills_the_memory(piece: byte
         tracemalloc.stop()
     assert (raised.value.file_code, raised.value.line) == ("L004", 2)
     assert peak < 16 * 1024 * 1024
-    assert file.read_bytes < 4 * LONGEST_ROW
+    assert file.read_bytes < 4 * MAX_ROW_BYTES
 
 
 def test_without_quoting_a_quotation_mark_is_data() -> None:

@@ -11,15 +11,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from esrbridge.settings.passwords import administrators_url
-from services.console.web.access.guard import machines
+from services.console.web.access.guard import load_api_clients
 from shared.config.console import ConsoleSettings
 from shared.config.reading import read_settings
-from shared.config.secret_file import secret
+from shared.config.secret_file import create_secret_reader
 from shared.config_types.connections import Connection
 from shared.errors import ConfigurationError
 from shared.network.tls import create_ssl_context
 from shared.saved.secrets import read_key, read_secret
-from shared.saved.text import NotTextError, text_of
+from shared.saved.text import NotTextError, decode_text
 from shared.settings.secrets import with_secrets
 from shared.transport.remote import make_remote
 from tests.integration.transport.servers import make_authority
@@ -38,9 +38,9 @@ SAVED = {
 GRANTS = [{"trust": "*", "roles": ["operator"]}]
 
 READERS: dict[str, Callable[[Path], str]] = {
-    "a driver": lambda path: secret("999", path)(),
+    "a driver": lambda path: create_secret_reader("999", path)(),
     "the console": lambda path: (
-        machines(ConsoleSettings.model_validate({"tokens": [{"name": "x", "token_file": path, "grants": GRANTS}]}), [])[
+        load_api_clients(ConsoleSettings.model_validate({"tokens": [{"name": "x", "token_file": path, "grants": GRANTS}]}), [])[
             0
         ].token
     ),
@@ -86,13 +86,13 @@ def test_what_is_no_secret_is_told_without_a_word_of_it(tmp_path: Path, saved: b
 @given(st.text(st.characters(exclude_categories=["Cs"], exclude_characters="\0\ufeff")))
 def test_text_is_read_whatever_its_encoding_says_of_itself(said: str) -> None:
     for encoding, mark in (("utf-8", b""), ("utf-8", b"\xef\xbb\xbf"), ("utf-16-le", b"\xff\xfe")):
-        assert text_of(mark + said.encode(encoding)) == said
+        assert decode_text(mark + said.encode(encoding)) == said
 
 
 @given(st.binary())
 def test_bytes_are_text_or_refused(raw: bytes) -> None:
     with suppress(NotTextError):
-        assert "\0" not in text_of(raw)
+        assert "\0" not in decode_text(raw)
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])

@@ -16,9 +16,9 @@ from hypothesis import strategies as st
 from shared.esr import check_structure, load_profile
 from shared.files import MOST_BYTES
 from shared.saved import workbooks
-from shared.saved.headings import Heading, Headings, letters
+from shared.saved.headings import Heading, Headings, column_letters
 from shared.saved.rows import Row, UnreadableFileError
-from shared.saved.tables import Written, open_table
+from shared.saved.tables import CsvFormat, open_table
 
 HEADINGS = Headings(
     (Heading("staff_id"), Heading("Last Name"), Heading("ends"), Heading("post", needed=False)), "unlike"
@@ -30,12 +30,12 @@ PLAIN = 'staff_id,Last Name,ends\r\n0047,Brontë,\r\n12,O\'Sample,"x, y"\r\n'
 
 def rows_of(path: Path, headings: Headings = HEADINGS) -> list[Row]:
     with path.open("rb") as file:
-        return list(open_table(file, headings, Written()).rows())
+        return list(open_table(file, headings, CsvFormat()).rows())
 
 
 def read(path: Path, headings: Headings = HEADINGS) -> list[tuple[str, ...]]:
     with path.open("rb") as file:
-        table = open_table(file, headings, Written())
+        table = open_table(file, headings, CsvFormat())
         places = [table.columns[name] for name in HEADER]
         return [tuple(row.cells[place].strip() for place in places) for row in table.rows()]
 
@@ -102,7 +102,7 @@ def test_a_workbook_reads_as_what_it_is(tmp_path: Path) -> None:
 
 def test_a_table_that_was_uploaded_is_read_from_memory(tmp_path: Path) -> None:
     for content in (PLAIN.encode("utf-16"), workbook(tmp_path / "any", [HEADER, *DATA]).read_bytes()):
-        table = open_table(io.BytesIO(content), HEADINGS, Written())
+        table = open_table(io.BytesIO(content), HEADINGS, CsvFormat())
         assert [tuple(row.cells) for row in table.rows()] == DATA
 
 
@@ -140,7 +140,7 @@ def test_reading_goes_on_from_behind_any_row_in_every_form(tmp_path: Path) -> No
     ):
         first, second = rows_of(path)
         with path.open("rb") as file:
-            assert list(open_table(file, HEADINGS, Written()).rows(first.offset, first.last_line)) == [second]
+            assert list(open_table(file, HEADINGS, CsvFormat()).rows(first.offset, first.last_line)) == [second]
 
 
 def test_what_is_not_such_a_table_is_told_by_what_it_lacks(tmp_path: Path) -> None:
@@ -200,7 +200,7 @@ def test_a_workbook_beyond_the_limits_is_refused_before_it_is_built(
     with xlsxwriter.Workbook(tmp_path / "long.xlsx") as book:
         book.add_worksheet().write("A250001", "too low")
     assert refused(tmp_path / "long.xlsx") == ("L008", 250_001, "a sheet has more than 250,000 rows")
-    monkeypatch.setattr(workbooks, "MOST_UNPACKED", 1000)
+    monkeypatch.setattr(workbooks, "MAX_UNPACKED_BYTES", 1000)
     assert refused(workbook(tmp_path / "any.xlsx", [HEADER]))[0] == "L008"
 
 
@@ -213,7 +213,7 @@ def test_a_file_beyond_any_is_refused_without_being_read(tmp_path: Path) -> None
 
 
 def test_columns_have_the_letters_that_spreadsheets_give_them() -> None:
-    assert [letters(number) for number in (1, 26, 27, 702, 703)] == ["A", "Z", "AA", "ZZ", "AAA"]
+    assert [column_letters(number) for number in (1, 26, 27, 702, 703)] == ["A", "Z", "AA", "ZZ", "AAA"]
 
 
 # Any table, in any form

@@ -16,15 +16,15 @@ from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import RECORDS
 from shared.metrics.registry import Metrics
-from shared.service.component import Component, Job
-from shared.service.loops import GLANCE, IDLE_MOST, IDLE_SHARE, SELDOM, Loops
+from shared.service.component import Component, BackgroundTask
+from shared.service.loops import SHUTDOWN_POLL_SECONDS, MAX_IDLE_WAIT_SECONDS, IDLE_WAIT_FACTOR, INFREQUENT_POLL_FACTOR, ServiceLoops
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 LONG = 3600.0
 QUEUE = "people.records"
 
 
-def component(*jobs: Job, consumers: Sequence[Consumer] = ()) -> Component:
+def component(*jobs: BackgroundTask, consumers: Sequence[Consumer] = ()) -> Component:
     work: Any = SimpleNamespace(outbox=SimpleNamespace(sweep=nothing), metrics=Metrics())
     return Component("some", work, consumers=tuple(consumers), jobs=jobs)
 
@@ -52,7 +52,7 @@ def counted(results: Sequence[int] = ()) -> tuple[Callable[[], Awaitable[int]], 
 
 
 async def test_loops_that_are_ended_before_their_first_step_leave_nothing_behind() -> None:
-    loops = Loops(component(Job("one", nothing)), every=1.0)
+    loops = ServiceLoops(component(BackgroundTask("one", nothing)), interval_seconds=1.0)
     with warnings.catch_warnings(record=True) as told:
         warnings.simplefilter("always")
         async with loops.running():
@@ -69,11 +69,11 @@ async def test_a_consumer_that_is_told_to_end_has_time_to_take_its_leave() -> No
             said.append("here")
             await asyncio.Event().wait()
         finally:
-            await asyncio.sleep(5 * GLANCE)
+            await asyncio.sleep(5 * SHUTDOWN_POLL_SECONDS)
             said.append("gone")
 
     consumer: Any = SimpleNamespace(queue=QUEUE, run=run, lanes=(Progress(QUEUE),))
-    async with Loops(component(consumers=[consumer]), every=LONG).running():
+    async with ServiceLoops(component(consumers=[consumer]), interval_seconds=LONG).running():
         await eventually(lambda: said)
     assert said == ["here", "gone"]
 
@@ -93,12 +93,12 @@ async def test_an_end_that_is_cut_short_leaves_nobody_at_work() -> None:
         said.append("left")
 
     async def live() -> None:
-        async with Loops(replace(component(Job("one", work)), leave=leave), every=LONG).running():
+        async with ServiceLoops(replace(component(BackgroundTask("one", work)), leave=leave), interval_seconds=LONG).running():
             await eventually(lambda: said)
 
     life = asyncio.create_task(live())
     await eventually(lambda: said)
-    await asyncio.wait([life], timeout=5 * GLANCE)
+    await asyncio.wait([life], timeout=5 * SHUTDOWN_POLL_SECONDS)
     assert said == ["at work"]
     life.cancel()
     await asyncio.wait([life], timeout=TIMEOUT_SECONDS)
@@ -118,7 +118,7 @@ async def test_what_jobs_hold_is_let_go_of_once_they_have_ended() -> None:
         said.append("left")
         raise LmsUnavailableError("nobody there")  # which holds up nobody
 
-    loops = Loops(replace(component(Job("one", work)), leave=leave), every=LONG)
+    loops = ServiceLoops(replace(component(BackgroundTask("one", work)), leave=leave), interval_seconds=LONG)
     async with loops.running():
         await eventually(lambda: said)
     assert said == ["at work", "done", "left"]
@@ -137,8 +137,8 @@ async def test_a_prompt_job_looks_for_work_as_soon_as_a_batch_was_handled() -> N
     consumer = Consumer(broker, QUEUE, handle, give_up)
     prompt, prompt_ran = counted()
     slow, slow_ran = counted()
-    some = component(Job("prompt", prompt, prompt=True), Job("slow", slow), consumers=[consumer])
-    async with Loops(some, every=LONG).running():
+    some = component(BackgroundTask("prompt", prompt, prompt=True), BackgroundTask("slow", slow), consumers=[consumer])
+    async with ServiceLoops(some, interval_seconds=LONG).running():
         await prompt_ran(1)
         await slow_ran(1)
         message = Message(exchange=RECORDS, type="person.upsert", message_id="1", vpd="999", body=b"{}")
@@ -159,8 +159,8 @@ async def test_a_job_that_did_something_wakes_the_prompt_ones_and_is_asked_again
         await begun.wait()
         return await first()
 
-    some = component(Job("first", after_the_other), Job("second", second, prompt=True))
-    async with Loops(some, every=LONG).running():
+    some = component(BackgroundTask("first", after_the_other), BackgroundTask("second", second, prompt=True))
+    async with ServiceLoops(some, interval_seconds=LONG).running():
         await second_ran(1)
         begun.set()
         await first_ran(1)
@@ -170,7 +170,7 @@ async def test_a_job_that_did_something_wakes_the_prompt_ones_and_is_asked_again
 
     third, third_ran = counted([5])
     fourth, fourth_ran = counted()
-    async with Loops(component(Job("third", third), Job("fourth", fourth, prompt=True)), every=LONG).running():
+    async with ServiceLoops(component(BackgroundTask("third", third), BackgroundTask("fourth", fourth, prompt=True)), interval_seconds=LONG).running():
         await third_ran(2)
         await fourth_ran(2)
 
@@ -191,27 +191,27 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
     return clock
 
 
-@pytest.mark.parametrize(("duration", "pause"), [(0.01, IDLE_SHARE * 0.01), (5, IDLE_MOST)])
+@pytest.mark.parametrize(("duration", "pause"), [(0.01, IDLE_WAIT_FACTOR * 0.01), (5, MAX_IDLE_WAIT_SECONDS)])
 async def test_a_prompt_job_that_is_slow_to_find_nothing_is_not_asked_all_the_time(clock, duration, pause) -> None:
     async def find_nothing() -> int:
         clock.seconds += duration
         loops.wake()
         return 0
 
-    loops = Loops(component(Job("job", find_nothing, prompt=True)), every=LONG)
+    loops = ServiceLoops(component(BackgroundTask("job", find_nothing, prompt=True)), interval_seconds=LONG)
     async with loops.running():
         await eventually(lambda: len(clock.pauses) >= 2)
     assert clock.pauses[:2] == pytest.approx([pause, pause])
 
 
 async def test_a_job_for_what_only_time_brings_rests_longer(clock) -> None:
-    async with Loops(component(Job("job", nothing, seldom=True)), every=LONG).running():
-        assert await eventually(lambda: clock.pauses) == [SELDOM * LONG]
+    async with ServiceLoops(component(BackgroundTask("job", nothing, seldom=True)), interval_seconds=LONG).running():
+        assert await eventually(lambda: clock.pauses) == [INFREQUENT_POLL_FACTOR * LONG]
 
 
 @pytest.mark.parametrize("steps", range(5))
 async def test_a_loop_that_is_woken_as_it_is_told_to_end_ends(steps: int) -> None:
-    loops = Loops(component(Job("prompt", nothing, prompt=True)), every=LONG)
+    loops = ServiceLoops(component(BackgroundTask("prompt", nothing, prompt=True)), interval_seconds=LONG)
     async with asyncio.timeout(TIMEOUT_SECONDS):
         async with loops.running():
             await asyncio.sleep(0.05)

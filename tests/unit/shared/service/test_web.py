@@ -2,7 +2,7 @@
 
 import pytest
 
-from shared.service.web import Waking
+from shared.service.web import WakeTasksMiddleware
 
 
 @pytest.mark.parametrize(
@@ -21,5 +21,5 @@ async def test_whatever_may_have_changed_something_wakes_jobs_once_it_is_done(sc
     async def app(*_: object) -> None:
         said.append("answered")
 
-    await Waking(app, lambda: said.append("woken"))(scope, None, None)
+    await WakeTasksMiddleware(app, lambda: said.append("woken"))(scope, None, None)
     assert said == woken

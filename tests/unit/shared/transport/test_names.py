@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from shared.transport.names import LONGEST_NAME, decoded, is_safe, wanted_by
+from shared.transport.names import MAX_NAME_BYTES, decode_name, is_safe, create_name_filter
 
 
 @pytest.mark.parametrize(
@@ -38,14 +38,14 @@ from shared.transport.names import LONGEST_NAME, decoded, is_safe, wanted_by
     ],
 )
 def test_a_name_that_could_leave_the_folder_hide_or_mislead_is_not_wanted(name: str) -> None:
-    assert not wanted_by("*")(name)
+    assert not create_name_filter("*")(name)
 
 
 @pytest.mark.parametrize(
-    "name", ["CS_999_CST_CSF_20260302_00000001.DAT", "a b.dat", "Zoë.csv", "part.csv", "a~$b.csv", "x" * LONGEST_NAME]
+    "name", ["CS_999_CST_CSF_20260302_00000001.DAT", "a b.dat", "Zoë.csv", "part.csv", "a~$b.csv", "x" * MAX_NAME_BYTES]
 )
 def test_an_ordinary_name_is_wanted(name: str) -> None:
-    assert wanted_by("*")(name)
+    assert create_name_filter("*")(name)
 
 
 @pytest.mark.parametrize(
@@ -61,7 +61,7 @@ def test_an_ordinary_name_is_wanted(name: str) -> None:
     ],
 )
 def test_a_pattern_does_not_look_at_case(pattern: str, name: str, wanted: bool) -> None:
-    assert wanted_by(pattern)(name) is wanted
+    assert create_name_filter(pattern)(name) is wanted
 
 
 @given(st.text(max_size=300))
@@ -74,6 +74,6 @@ def test_a_safe_name_is_one_visible_part_of_a_path(name: str) -> None:
 
 @given(st.binary(max_size=300))
 def test_bytes_that_are_a_name_come_back_the_same_and_others_are_no_name(raw: bytes) -> None:
-    name = decoded(raw)
+    name = decode_name(raw)
     assert name.encode() == raw or name == ""
-    assert decoded(os.fsdecode(raw)) == name
+    assert decode_name(os.fsdecode(raw)) == name

@@ -19,10 +19,10 @@ from shared.errors import (
     TransportUntrustedError,
 )
 from shared.metrics.registry import Metrics
-from shared.transport.rounds import Done, Line, Pace, Rounds
+from shared.transport.rounds import PollResult, PollTarget, PollSettings, ConnectionPoller
 from tests.support.waiting import TIMEOUT_SECONDS
 
-ONE, TWO, THREE = (Line(f"99{number}", "esr", f"host{number}:22") for number in (1, 2, 3))
+ONE, TWO, THREE = (PollTarget(f"99{number}", "esr", f"host{number}:22") for number in (1, 2, 3))
 
 
 @dataclass(slots=True)
@@ -31,16 +31,16 @@ class World:
 
     now: float = 1000.0
     visited: list[str] = field(default_factory=list)
-    answers: dict[Line, Done | Exception] = field(default_factory=dict)
-    hanging: set[Line] = field(default_factory=set)
+    answers: dict[PollTarget, PollResult | Exception] = field(default_factory=dict)
+    hanging: set[PollTarget] = field(default_factory=set)
     arrived: asyncio.Event = field(default_factory=asyncio.Event)
     go_on: asyncio.Event = field(default_factory=asyncio.Event)
     at_work: int = 0
     most_at_work: int = 0
     metrics: Metrics = field(default_factory=Metrics)
 
-    def visit(self, line: Line) -> Callable[[], Awaitable[Done]]:
-        async def come() -> Done:
+    def visit(self, line: PollTarget) -> Callable[[], Awaitable[PollResult]]:
+        async def come() -> PollResult:
             self.visited.append(line.vpd)
             self.at_work += 1
             self.arrived.set()
@@ -50,16 +50,16 @@ class World:
                     await self.go_on.wait()
             finally:
                 self.at_work -= 1
-            answer = self.answers.get(line, Done(0, 60))
+            answer = self.answers.get(line, PollResult(0, 60))
             if isinstance(answer, Exception):
                 raise answer
             return answer
 
         return come
 
-    def rounds(self, *lines: Line, at_once: int = 8) -> Rounds:
-        pace = Pace(look=0.02, at_once=at_once, clock=lambda: self.now)
-        return Rounds("test", {line: self.visit(line) for line in lines}, pace, self.metrics)
+    def rounds(self, *lines: PollTarget, at_once: int = 8) -> ConnectionPoller:
+        pace = PollSettings(wait_seconds=0.02, max_polls=at_once, clock=lambda: self.now)
+        return ConnectionPoller("test", {line: self.visit(line) for line in lines}, pace, self.metrics)
 
 
 @pytest.fixture(autouse=True)
@@ -73,7 +73,7 @@ def world() -> World:
     return World()
 
 
-async def until_idle(rounds: Rounds) -> int:
+async def until_idle(rounds: ConnectionPoller) -> int:
     total = 0
     while done := await rounds.run():
         total += done
@@ -82,7 +82,7 @@ async def until_idle(rounds: Rounds) -> int:
 
 async def test_a_connection_is_visited_again_when_it_said(world: World) -> None:
     rounds = world.rounds(ONE)
-    world.answers[ONE] = Done(3, 60)
+    world.answers[ONE] = PollResult(3, 60)
     assert await rounds.run() == 3
     world.now += 59
     assert await rounds.run() == 0
@@ -142,7 +142,7 @@ async def test_a_success_begins_anew_and_ends_the_waiting(world: World) -> None:
     world.answers[TWO] = TransportRefusedError("no")
     await until_idle(rounds)
     assert rounds.waiting == {"991/esr": "TRANSPORT_UNAVAILABLE", "992/esr": "TRANSPORT_REFUSED"}
-    world.answers[ONE] = Done(0, 60)
+    world.answers[ONE] = PollResult(0, 60)
     world.now += 5
     await until_idle(rounds)
     assert rounds.waiting == {"992/esr": "TRANSPORT_REFUSED"}
@@ -157,7 +157,7 @@ async def test_a_success_begins_anew_and_ends_the_waiting(world: World) -> None:
 async def test_one_that_hangs_keeps_nobody_waiting_and_its_work_counts_when_it_ends(world: World) -> None:
     rounds = world.rounds(ONE, TWO)
     world.hanging = {ONE}
-    world.answers = {ONE: Done(5, 60), TWO: Done(2, 1)}
+    world.answers = {ONE: PollResult(5, 60), TWO: PollResult(2, 1)}
     assert await rounds.run() == 2 + 1
     for _ in range(3):
         world.now += 1
@@ -170,7 +170,7 @@ async def test_one_that_hangs_keeps_nobody_waiting_and_its_work_counts_when_it_e
 
 
 async def test_no_more_than_a_few_are_visited_at_once(world: World) -> None:
-    lines = [Line(str(number), "esr") for number in range(20)]
+    lines = [PollTarget(str(number), "esr") for number in range(20)]
     rounds = world.rounds(*lines, at_once=3)
     world.hanging = set(lines)
     await rounds.run()
@@ -183,7 +183,7 @@ async def test_no_more_than_a_few_are_visited_at_once(world: World) -> None:
 
 async def test_what_nobody_foresaw_is_raised_and_the_others_go_on(world: World) -> None:
     rounds = world.rounds(ONE, TWO, THREE)
-    world.answers = {ONE: ZeroDivisionError(), TWO: Done(1, 60), THREE: Done(1, 60)}
+    world.answers = {ONE: ZeroDivisionError(), TWO: PollResult(1, 60), THREE: PollResult(1, 60)}
     with pytest.raises(ZeroDivisionError):
         await until_idle(rounds)
     assert await until_idle(rounds) <= 2
@@ -194,7 +194,7 @@ async def test_what_nobody_foresaw_is_raised_and_the_others_go_on(world: World) 
 
 
 async def test_whoever_is_told_to_stop_stops_what_is_under_way(world: World) -> None:
-    rounds = Rounds("test", {ONE: world.visit(ONE)}, Pace(look=60, clock=lambda: world.now), world.metrics)
+    rounds = ConnectionPoller("test", {ONE: world.visit(ONE)}, PollSettings(wait_seconds=60, clock=lambda: world.now), world.metrics)
     world.hanging = {ONE}
     job = asyncio.create_task(rounds.run())
     await world.arrived.wait()
@@ -225,7 +225,7 @@ async def test_a_failure_is_logged_once_an_attempt_with_trust_code_and_reason(wo
         }
     ]
     world.now += 900
-    world.answers[ONE] = Done(0, 60)
+    world.answers[ONE] = PollResult(0, 60)
     with capture_logs() as logs:
         await rounds.run()
     assert [(entry["event"], entry["vpd"]) for entry in logs] == [("connection is back", "991")]
@@ -235,13 +235,13 @@ async def test_metrics_tell_which_connection_waits_and_why(world: World) -> None
     def value(name: str, **labels: str) -> float | None:
         return world.metrics.registry.get_sample_value(name, {"job": "test", "vpd": "777", "folder": "lms"} | labels)
 
-    line = Line("777", "lms")
+    line = PollTarget("777", "lms")
     rounds = world.rounds(line)
     world.answers[line] = TransportRefusedError("no")
     await rounds.run()
     assert value("esrbridge_connection_waiting") == 1
     assert value("esrbridge_connection_failures_total", code="TRANSPORT_REFUSED") == 1
-    world.answers[line] = Done(0, 60)
+    world.answers[line] = PollResult(0, 60)
     world.now += 900
     await rounds.run()
     assert value("esrbridge_connection_waiting") == 0
@@ -252,8 +252,8 @@ def test_a_connection_is_never_visited_before_its_pause_is_over(story: list[str]
     async def live() -> None:
         world = World()
         rounds = world.rounds(ONE)
-        answers: dict[str, Done | Exception] = {
-            "well": Done(0, 60),
+        answers: dict[str, PollResult | Exception] = {
+            "well": PollResult(0, 60),
             "away": TransportUnavailableError("x"),
             "refused": TransportRefusedError("x"),
         }

@@ -7,31 +7,31 @@ from starlette.responses import Response
 from services.console.web.doing import (
     fetch_json,
     fetch_optional_json,
-    told,
+    form_field,
 )
-from services.console.web.site import PageError, Visit
+from services.console.web.site import PageError, PageRequest
 from shared.contracts import confirmations, outbound
 from shared.contracts.operation import AnyOperation
 from shared.network.service_client import RefusedError
 
-PAGE: Final = 50
+PAGE_SIZE: Final = 50
 STATES: Final = ("open", "overdue", "confirmed", "rejected")
-NO_PAGE: Final = "There is no such page of the list."
-DONE: Final = "They are sent again with the next file, marked as resends."
+NO_PAGE_MESSAGE: Final = "There is no such page of the list."
+SUCCESS_MESSAGE: Final = "They are sent again with the next file, marked as resends."
 
 Problem = tuple[str, str]
 
 
-async def items(visit: Visit) -> Response:
+async def list_items(context: PageRequest) -> Response:
     """List items: all, or those of a state, a code or a file."""
-    asked = {name: visit.asked(name) for name in ("state", "code", "file", "reference")}
-    if asked["state"] not in ("", *STATES):
+    filters = {name: context.asked(name) for name in ("state", "code", "file", "reference")}
+    if filters["state"] not in ("", *STATES):
         raise PageError(404, "There is no such state.")
-    return await show_items(visit, {name: value for name, value in asked.items() if value})
+    return await show_items(context, {name: value for name, value in filters.items() if value})
 
 
 async def show_items(
-    visit: Visit, asked: dict[str, str], status: int = 200, problem: Problem | None = None
+    context: PageRequest, asked: dict[str, str], status: int = 200, problem: Problem | None = None
 ) -> Response:
     """Show a page of items."""
     params: dict[str, Any] = {name: value for name, value in asked.items() if name != "state"}
@@ -39,14 +39,14 @@ async def show_items(
         params["overdue"] = True
     elif "state" in asked:
         params["state"] = asked["state"]
-    after = visit.asked("after")
-    found = await _paged(visit, confirmations.LIST_ITEMS, limit=PAGE + 1, after=after, **params)
-    shown = found[:PAGE]
-    last = shown[-1]["sent"] if len(found) > PAGE else None
-    return visit.page(
+    after = context.asked("after")
+    result = await _fetch_page(context, confirmations.LIST_ITEMS, limit=PAGE_SIZE + 1, after=after, **params)
+    shown = result[:PAGE_SIZE]
+    last = shown[-1]["sent"] if len(result) > PAGE_SIZE else None
+    return context.page(
         "completions/items.html",
         status,
-        trust=visit.trust,
+        trust=context.trust,
         records=shown,
         asked=asked,
         states=STATES,
@@ -54,82 +54,82 @@ async def show_items(
         after=f"{last['sent_file']}~{last['position']}" if last else "",
         of_code=set(asked) == {"state", "code"} and asked["state"] == "rejected",
         problem=problem,
-        done=DONE if visit.asked("done") == "resend" else "",
+        done=SUCCESS_MESSAGE if context.asked("done") == "resend" else "",
     )
 
 
-async def refused(visit: Visit) -> Response:
+async def list_rejections(context: PageRequest) -> Response:
     """Show rejections by ESR code, with the meaning, the advice and any automatic follow-up."""
-    found = await fetch_json(visit, confirmations.LIST_REFUSALS.at(visit.vpd))
-    return visit.page("completions/refused.html", trust=visit.trust, refused=found)
+    result = await fetch_json(context, confirmations.LIST_REFUSALS.at(context.vpd))
+    return context.page("completions/refused.html", trust=context.trust, refused=result)
 
 
-async def unmatched(visit: Visit) -> Response:
+async def list_unmatched(context: PageRequest) -> Response:
     """Show ESR confirmations that match nothing sent, or that contradict others."""
-    after = visit.asked("after")
-    found = await _paged(visit, confirmations.LIST_ANOMALIES, after=after, limit=PAGE)
-    return visit.page(
-        "completions/unmatched.html", trust=visit.trust, odd=found["unmatched"], after=found["next"], paged=bool(after)
+    after = context.asked("after")
+    result = await _fetch_page(context, confirmations.LIST_ANOMALIES, after=after, limit=PAGE_SIZE)
+    return context.page(
+        "completions/unmatched.html", trust=context.trust, odd=result["unmatched"], after=result["next"], paged=bool(after)
     )
 
 
-async def cases(visit: Visit) -> Response:
+async def list_cases(context: PageRequest) -> Response:
     """Show the completions that wait for an operator."""
-    return await _cases(visit, "", "")
+    return await _render_cases(context, "", "")
 
 
-async def more_cases(visit: Visit) -> Response:
+async def more_cases(context: PageRequest) -> Response:
     """Show the next page of cases. The cursor contains a person ID, so it is posted."""
-    return await _cases(visit, told(visit, "person_id"), told(visit, "key"))
+    return await _render_cases(context, form_field(context, "person_id"), form_field(context, "key"))
 
 
-async def _cases(visit: Visit, person_id: str, key: str) -> Response:
-    found = await fetch_json(visit, outbound.LIST_CASES.at(visit.vpd), person_id=person_id, key=key, limit=PAGE + 1)
-    return visit.page(
+async def _render_cases(context: PageRequest, person_id: str, key: str) -> Response:
+    result = await fetch_json(context, outbound.LIST_CASES.at(context.vpd), person_id=person_id, key=key, limit=PAGE_SIZE + 1)
+    return context.page(
         "completions/cases.html",
-        trust=visit.trust,
-        cases=found[:PAGE],
-        last=found[PAGE - 1] if len(found) > PAGE else None,
+        trust=context.trust,
+        cases=result[:PAGE_SIZE],
+        last=result[PAGE_SIZE - 1] if len(result) > PAGE_SIZE else None,
         paged=bool(person_id),
     )
 
 
-async def files(visit: Visit) -> Response:
+async def list_files(context: PageRequest) -> Response:
     """Show the completion files, newest first."""
-    after = visit.asked("after")
-    found = await _paged(visit, confirmations.LIST_SENT_FILES, after=after, limit=PAGE)
-    return visit.page(
-        "completions/files.html", trust=visit.trust, files=found["files"], after=found["next"], paged=bool(after)
+    after = context.asked("after")
+    result = await _fetch_page(context, confirmations.LIST_SENT_FILES, after=after, limit=PAGE_SIZE)
+    return context.page(
+        "completions/files.html", trust=context.trust, files=result["files"], after=result["next"], paged=bool(after)
     )
 
 
-async def file(visit: Visit) -> Response:
+async def file_detail(context: PageRequest) -> Response:
     """Show one completion file: its totals, ESR's confirmations and the open items."""
-    done = DONE if visit.asked("done") == "resend" else ""
-    return await show_file(visit, str(visit.request.path_params["name"]), done=done)
+    done = SUCCESS_MESSAGE if context.asked("done") == "resend" else ""
+    return await show_file(context, str(context.request.path_params["name"]), done=done)
 
 
 async def show_file(
-    visit: Visit, name: str, status: int = 200, problem: Problem | None = None, done: str = ""
+    context: PageRequest, name: str, status: int = 200, problem: Problem | None = None, done: str = ""
 ) -> Response:
     """Show one completion file."""
-    found = await fetch_json(visit, confirmations.LIST_SENT_FILES.at(visit.vpd), file=name, limit=1)
-    if not found["files"]:
+    result = await fetch_json(context, confirmations.LIST_SENT_FILES.at(context.vpd), file=name, limit=1)
+    if not result["files"]:
         raise PageError(404, "No completion file of this name has been sent.")
-    first = await fetch_optional_json(visit, confirmations.LIST_ITEMS.at(visit.vpd), file=name, limit=PAGE)
-    return visit.page(
+    first = await fetch_optional_json(context, confirmations.LIST_ITEMS.at(context.vpd), file=name, limit=PAGE_SIZE)
+    return context.page(
         "completions/file.html",
         status,
-        trust=visit.trust,
-        file=found["files"][0],
+        trust=context.trust,
+        file=result["files"][0],
         records=first,
         problem=problem,
         done=done,
     )
 
 
-async def _paged(visit: Visit, operation: AnyOperation, **params: object) -> Any:  # noqa: ANN401 - JSON
+async def _fetch_page(context: PageRequest, operation: AnyOperation, **params: object) -> Any:  # noqa: ANN401 - JSON
     try:
-        return await fetch_json(visit, operation.at(visit.vpd), **params)
+        return await fetch_json(context, operation.at(context.vpd), **params)
     except RefusedError:
-        raise PageError(404, NO_PAGE) from None
+        raise PageError(404, NO_PAGE_MESSAGE) from None

@@ -4,16 +4,16 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from services.console.web.days import SAY_DAY, typed_day
+from services.console.web.days import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.doing import (
     fetch_optional_json,
-    number_of,
+    parse_number,
 )
-from services.console.web.site import PageError, Visit
+from services.console.web.site import PageError, PageRequest
 from shared.contracts.operation import AnyOperation
 from shared.cstf import SUBJECTS
 
-BY: Final = {"subject": "Subject", "organisation": "Organisation", "staff-group": "Staff group"}
+GROUPINGS: Final = {"subject": "Subject", "organisation": "Organisation", "staff-group": "Staff group"}
 """The dimensions that statistics can be grouped by."""
 
 STATUSES: Final = {
@@ -33,21 +33,21 @@ CHOICES: Final = {
 }
 """The status filters for the list of people."""
 
-NARROWING: Final = {"subject": "subject", "organisation": "organisation", "staff-group": "staff_group"}
+FILTER_PARAMS: Final = {"subject": "subject", "organisation": "organisation", "staff-group": "staff_group"}
 """The service's filter parameter for each dimension."""
 
-NOBODYS: Final = "-"
+UNASSIGNED: Final = "-"
 """The URL value for people with no organisation or staff group. An empty value means everyone."""
 
 _SUBJECTS: Final = {key: title.capitalize() for title, key in SUBJECTS.items()}
 
-PAGE: Final = 50
-MOST: Final = 5_000
+PAGE_SIZE: Final = 50
+MAX_LISTED_ROWS: Final = 5_000
 """The limit on rows listed on pages; a download contains all rows."""
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
+class ComplianceQuery:
     """The filters from a URL or form."""
 
     day: str = ""
@@ -61,45 +61,45 @@ class Asked:
     @property
     def params(self) -> dict[str, str]:
         """The query parameters for the service."""
-        return {name: "" if value == NOBODYS else value for name, value in self.kept.items() if value}
+        return {name: "" if value == UNASSIGNED else value for name, value in self.kept.items() if value}
 
     @property
     def kept(self) -> dict[str, str]:
         """The filters carried from page to page."""
-        return {"day": self.day, **{name: getattr(self, name) for name in NARROWING.values()}}
+        return {"day": self.day, **{name: getattr(self, name) for name in FILTER_PARAMS.values()}}
 
 
-def asked_of(said: Any) -> tuple[Asked, tuple[str, str] | None]:  # noqa: ANN401 - a function from name to text
+def parse_query(get_value: Any) -> tuple[ComplianceQuery, tuple[str, str] | None]:  # noqa: ANN401 - a function from name to text
     """Parse the filters; return them with any validation error. ``get_value`` looks up a field by name."""
-    written = said("day")
-    day = typed_day(written)
-    problem = ("day", SAY_DAY) if written and day is None else None
-    by, status, page = said("by"), said("status"), said("page")
-    return Asked(
+    day_text = get_value("day")
+    day = parse_form_date(day_text)
+    problem = ("day", DATE_FORMAT_MESSAGE) if day_text and day is None else None
+    by, status, page = get_value("by"), get_value("status"), get_value("page")
+    return ComplianceQuery(
         day=day.isoformat() if day else "",
-        by=by if by in BY else "subject",
+        by=by if by in GROUPINGS else "subject",
         status=status if status in CHOICES else "due",
-        subject=said("subject"),
-        organisation=said("organisation"),
-        staff_group=said("staff_group"),
-        page=max(1, number_of(page, MOST // PAGE)),
+        subject=get_value("subject"),
+        organisation=get_value("organisation"),
+        staff_group=get_value("staff_group"),
+        page=max(1, parse_number(page, MAX_LISTED_ROWS // PAGE_SIZE)),
     ), problem
 
 
-def narrowed(asked: Asked, names: Mapping[str, str]) -> list[tuple[str, str]]:
+def describe_filters(query: ComplianceQuery, names: Mapping[str, str]) -> list[tuple[str, str]]:
     """Describe the active filters. ``names`` supplies the organisation's display name."""
-    words = {"subject": "Subject", "organisation": "Organisation", "staff_group": "Staff group"}
-    chosen = {name: getattr(asked, name) for name in words}
+    labels = {"subject": "Subject", "organisation": "Organisation", "staff_group": "Staff group"}
+    chosen = {name: getattr(query, name) for name in labels}
     return [
-        (words[name], "none" if value == NOBODYS else names.get(name) or _SUBJECTS.get(value, value))
+        (labels[name], "none" if value == UNASSIGNED else names.get(name) or _SUBJECTS.get(value, value))
         for name, value in chosen.items()
         if value
     ]
 
 
-async def ask(visit: Visit, operation: AnyOperation, **params: object) -> dict[str, Any]:
+async def fetch_compliance(context: PageRequest, operation: AnyOperation, **params: object) -> dict[str, Any]:
     """Return the service's response. Raises PageError."""
-    said = await fetch_optional_json(visit, operation.at(visit.vpd), **params)
-    if said is None:
+    response = await fetch_optional_json(context, operation.at(context.vpd), **params)
+    if response is None:
         raise PageError(503, "The service that knows who has learnt what does not answer. Try again in a moment.")
-    return dict(said)
+    return dict(response)

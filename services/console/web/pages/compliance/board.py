@@ -11,22 +11,22 @@ from services.console.web.doing import (
 )
 from services.console.web.pages.compliance import people
 from services.console.web.pages.compliance.asking import (
-    BY,
-    NARROWING,
-    NOBODYS,
-    Asked,
-    ask,
-    asked_of,
-    narrowed,
+    GROUPINGS,
+    FILTER_PARAMS,
+    UNASSIGNED,
+    ComplianceQuery,
+    fetch_compliance,
+    parse_query,
+    describe_filters,
 )
-from services.console.web.pages.compliance.plot import change, plot
-from services.console.web.sheets import Form, table_file
-from services.console.web.site import Page, Visit
+from services.console.web.pages.compliance.plot import quarterly_change, build_plot
+from services.console.web.sheets import DownloadFormat, table_response
+from services.console.web.site import Page, PageRequest
 from shared.contracts import compliance
 from shared.json_types import Json
 from shared.spreadsheets import Sheet
 
-SHOWN: Final = 15
+VISIBLE_BARS: Final = 15
 """The number of bars shown initially and in print; the rest are collapsed."""
 
 COLUMNS: Final = {
@@ -37,79 +37,79 @@ COLUMNS: Final = {
 """Column headings for tables and downloads."""
 
 
-async def show(visit: Visit) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show compliance by subject, organisation or staff group."""
-    asked, problem = asked_of(visit.asked)
-    figures, months, names = await asyncio.gather(
-        ask(visit, compliance.GET_STATISTICS, by=asked.by, **asked.params), _trend(visit, asked), _names(visit, asked)
+    query, problem = parse_query(context.asked)
+    statistics, months, names = await asyncio.gather(
+        fetch_compliance(context, compliance.GET_STATISTICS, by=query.by, **query.params), _fetch_trend(context, query), _fetch_filter_names(context, query)
     )
-    target = visit.trust.compliance.target_percent
-    rows = [_bar(row, asked) for row in figures["rows"]]
+    target = context.trust.compliance.target_percent
+    rows = [_bar_row(row, query) for row in statistics["rows"]]
     rows.sort(key=lambda row: (row["percent"], row["name"].casefold()))
-    return visit.page(
+    return context.page(
         "compliance/board.html",
         422 if problem else 200,
-        trust=visit.trust,
+        trust=context.trust,
         rows=rows,
-        shown=SHOWN,
-        total=_bar(figures["total"], asked) if figures["total"] else None,
+        shown=VISIBLE_BARS,
+        total=_bar_row(statistics["total"], query) if statistics["total"] else None,
         target=target,
         below=sum(row["percent"] < target for row in rows),
-        plot=plot(months, target),
+        plot=build_plot(months, target),
         months=months,
-        change=change(months),
-        day=figures["day"],
-        asked=asked,
-        by=BY,
+        change=quarterly_change(months),
+        day=statistics["day"],
+        asked=query,
+        by=GROUPINGS,
         columns=COLUMNS,
-        narrowed=narrowed(asked, names),
+        narrowed=describe_filters(query, names),
         problem=problem,
     )
 
 
-async def download(visit: Visit) -> Response:
+async def download(context: PageRequest) -> Response:
     """Download the statistics as a workbook or CSV. They contain no names."""
-    asked, problem = asked_of(visit.asked)
+    query, problem = parse_query(context.asked)
     if problem:
-        return await show(visit)
-    figures = await ask(visit, compliance.GET_STATISTICS, by=asked.by, **asked.params)
-    rows = sorted(figures["rows"], key=lambda row: (row["percent"], row["name"].casefold()))
-    total = [figures["total"] | {"key": "", "name": "In all"}] if figures["total"] else []
+        return await show(context)
+    statistics = await fetch_compliance(context, compliance.GET_STATISTICS, by=query.by, **query.params)
+    rows = sorted(statistics["rows"], key=lambda row: (row["percent"], row["name"].casefold()))
+    total = [statistics["total"] | {"key": "", "name": "In all"}] if statistics["total"] else []
     cells = [[row["name"] or "None", *(row[name] for name in COLUMNS)] for row in (*rows, *total)]
-    form: Form = "xlsx" if visit.asked("format") == "xlsx" else "csv"
-    table = Sheet(f"Compliance {figures['day']}", [BY[asked.by], *COLUMNS.values()], cells)
-    return table_file(f"compliance-{visit.vpd}-{asked.by}-{figures['day']}", form, table)
+    file_format: DownloadFormat = "xlsx" if context.asked("format") == "xlsx" else "csv"
+    table = Sheet(f"Compliance {statistics['day']}", [GROUPINGS[query.by], *COLUMNS.values()], cells)
+    return table_response(f"compliance-{context.vpd}-{query.by}-{statistics['day']}", file_format, table)
 
 
-def _bar(row: Mapping[str, Any], asked: Asked) -> Json:
+def _bar_row(row: Mapping[str, Any], query: ComplianceQuery) -> Json:
     """Return a row with its bar's percentages and its drill-down filters."""
     required = row["required"]
     due = row["due_30"] + row["due_60"] + row["due_90"]
     lacking = row["expired"] + row["never"]
     shares = [round(100 * number / required, 2) if required else 0.0 for number in (row["compliant"], due, lacking)]
-    within = asked.kept | {NARROWING[asked.by]: row["key"] or NOBODYS}
+    within = query.kept | {FILTER_PARAMS[query.by]: row["key"] or UNASSIGNED}
     return dict(row) | {"due": due, "lacking": lacking, "shares": shares, "narrowed": within}
 
 
-async def _trend(visit: Visit, asked: Asked) -> list[Json]:
+async def _fetch_trend(context: PageRequest, query: ComplianceQuery) -> list[Json]:
     """Return the monthly trend, or an empty list if unavailable so that the page still renders."""
-    filters: dict[str, Any] = asked.params
-    said = await fetch_optional_json(visit, compliance.GET_TREND.at(visit.vpd), **filters)
-    return list(said["months"]) if said else []
+    filters: dict[str, Any] = query.params
+    response = await fetch_optional_json(context, compliance.GET_TREND.at(context.vpd), **filters)
+    return list(response["months"]) if response else []
 
 
-async def _names(visit: Visit, asked: Asked) -> dict[str, str]:
+async def _fetch_filter_names(context: PageRequest, query: ComplianceQuery) -> dict[str, str]:
     """Return the name of the organisation that the statistics are filtered by."""
-    if not asked.params.get("organisation"):
+    if not query.params.get("organisation"):
         return {}
-    found = await ask(visit, compliance.GET_STATISTICS, by="organisation", **asked.params)
-    return {"organisation": next((row["name"] for row in found["rows"]), "")}
+    response = await fetch_compliance(context, compliance.GET_STATISTICS, by="organisation", **query.params)
+    return {"organisation": next((row["name"] for row in response["rows"]), "")}
 
 
-_HERE: Final = "/trusts/{vpd}/compliance"
+_BASE_PATH: Final = "/trusts/{vpd}/compliance"
 PAGES: Final[dict[tuple[str, str], Page]] = {
-    ("GET", _HERE): show,
-    ("GET", f"{_HERE}/download"): download,
-    ("GET", f"{_HERE}/people"): people.listing,
-    ("POST", f"{_HERE}/people"): people.names,
+    ("GET", _BASE_PATH): show,
+    ("GET", f"{_BASE_PATH}/download"): download,
+    ("GET", f"{_BASE_PATH}/people"): people.list_people,
+    ("POST", f"{_BASE_PATH}/people"): people.reveal_names,
 }

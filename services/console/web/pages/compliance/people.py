@@ -7,20 +7,20 @@ from starlette.responses import Response
 
 from services.console.web.pages.compliance.asking import (
     CHOICES,
-    MOST,
-    PAGE,
+    MAX_LISTED_ROWS,
+    PAGE_SIZE,
     STATUSES,
-    Asked,
-    ask,
-    asked_of,
-    narrowed,
+    ComplianceQuery,
+    fetch_compliance,
+    parse_query,
+    describe_filters,
 )
-from services.console.web.sheets import Form, table_file
-from services.console.web.site import Visit
+from services.console.web.sheets import DownloadFormat, table_response
+from services.console.web.site import PageRequest
 from shared.contracts import compliance
 from shared.spreadsheets import Sheet
 
-MOST_OF_ALL: Final = 1_000_000
+MAX_DOWNLOAD_ROWS: Final = 1_000_000
 COLUMNS: Final = {
     "name": "Name", "employee_number": "Employee number", "person_id": "Person ID", "organisation": "Organisation",
     "staff_group": "Staff group", "position": "Position", "requirement": "Training", "status": "Status",
@@ -29,31 +29,31 @@ COLUMNS: Final = {
 """Column headings of the download."""
 
 
-async def listing(visit: Visit) -> Response:
+async def list_people(context: PageRequest) -> Response:
     """List the people behind a statistic, without identifying them."""
-    asked, problem = asked_of(visit.asked)
-    return await _page(visit, asked, problem)
+    query, problem = parse_query(context.asked)
+    return await _render(context, query, problem)
 
 
-async def names(visit: Visit) -> Response:
+async def reveal_names(context: PageRequest) -> Response:
     """Show or download the list with names, after auditing who requested it and why."""
-    asked, problem = asked_of(lambda name: visit.form.get(name, "").strip()[:300])
-    why = visit.form.get("why", "").strip()[:1000]
+    query, problem = parse_query(lambda name: context.form.get(name, "").strip()[:300])
+    why = context.form.get("why", "").strip()[:1000]
     if not why:
         problem = problem or ("why", "Say why you need the names")
     if problem:
-        return await _page(visit, asked, problem)
-    wanted = visit.form.get("as", "")
-    form: Form | None = "xlsx" if wanted == "xlsx" else "csv" if wanted == "csv" else None
-    about = ", ".join((asked.status, *(value for value in asked.kept.values() if value)))
-    deed = "downloaded names of compliance" if form else "revealed names of compliance"
-    await visit.site.sessions.write_down(visit.vpd, visit.caller.who, deed, subject=about, why=why)
-    if form is None:
-        return await _page(visit, asked, None, named=True)
-    said = await ask(visit, compliance.LIST_PEOPLE, status=asked.status, reveal=True, limit=MOST_OF_ALL, **asked.params)
-    rows = [[_cell(name, row[name]) for name in COLUMNS] for row in said["rows"]]
-    table = Sheet(f"{CHOICES[asked.status][:18]} {said['day']}", list(COLUMNS.values()), rows)
-    return table_file(f"compliance-{visit.vpd}-{asked.status}-{said['day']}", form, table)
+        return await _render(context, query, problem)
+    requested_format = context.form.get("as", "")
+    file_format: DownloadFormat | None = "xlsx" if requested_format == "xlsx" else "csv" if requested_format == "csv" else None
+    subject = ", ".join((query.status, *(value for value in query.kept.values() if value)))
+    action = "downloaded names of compliance" if file_format else "revealed names of compliance"
+    await context.site.sessions.record_audit(context.vpd, context.caller.who, action, subject=subject, why=why)
+    if file_format is None:
+        return await _render(context, query, None, named=True)
+    response = await fetch_compliance(context, compliance.LIST_PEOPLE, status=query.status, reveal=True, limit=MAX_DOWNLOAD_ROWS, **query.params)
+    rows = [[_cell(name, row[name]) for name in COLUMNS] for row in response["rows"]]
+    table = Sheet(f"{CHOICES[query.status][:18]} {response['day']}", list(COLUMNS.values()), rows)
+    return table_response(f"compliance-{context.vpd}-{query.status}-{response['day']}", file_format, table)
 
 
 def _cell(name: str, value: Any) -> Any:  # noqa: ANN401 - a cell
@@ -62,24 +62,24 @@ def _cell(name: str, value: Any) -> Any:  # noqa: ANN401 - a cell
     return date.fromisoformat(value) if name == "expires_on" and value else value
 
 
-async def _page(visit: Visit, asked: Asked, problem: tuple[str, str] | None, *, named: bool = False) -> Response:
-    limit = min(asked.page * PAGE, MOST)
-    said = await ask(visit, compliance.LIST_PEOPLE, status=asked.status, reveal=named, limit=limit, **asked.params)
-    first = (asked.page - 1) * PAGE
-    called = {"organisation": next((row["organisation"] for row in said["rows"]), "")}
-    return visit.page(
+async def _render(context: PageRequest, query: ComplianceQuery, problem: tuple[str, str] | None, *, named: bool = False) -> Response:
+    limit = min(query.page * PAGE_SIZE, MAX_LISTED_ROWS)
+    response = await fetch_compliance(context, compliance.LIST_PEOPLE, status=query.status, reveal=named, limit=limit, **query.params)
+    first = (query.page - 1) * PAGE_SIZE
+    filter_names = {"organisation": next((row["organisation"] for row in response["rows"]), "")}
+    return context.page(
         "compliance/people.html",
         422 if problem else 200,
-        trust=visit.trust,
-        rows=said["rows"][first : first + PAGE],
-        total=said["total"],
-        pages=max(1, -(-min(said["total"], MOST) // PAGE)),
-        day=said["day"],
-        asked=asked,
+        trust=context.trust,
+        rows=response["rows"][first : first + PAGE_SIZE],
+        total=response["total"],
+        pages=max(1, -(-min(response["total"], MAX_LISTED_ROWS) // PAGE_SIZE)),
+        day=response["day"],
+        asked=query,
         choices=CHOICES,
-        narrowed=narrowed(asked, called),
+        narrowed=describe_filters(query, filter_names),
         statuses=STATUSES,
         named=named,
-        most=MOST,
+        most=MAX_LISTED_ROWS,
         problem=problem,
     )

@@ -11,14 +11,14 @@ LEFT: Final = 80
 RIGHT: Final = 16
 TOP: Final = 16
 BOTTOM: Final = 48
-STEP: Final = 10
+GRID_STEP_PERCENT: Final = 10
 """Percentage points between grid lines."""
 
 Point = tuple[float, float]
 
 
 @dataclass(frozen=True, slots=True)
-class Mark:
+class AxisLabel:
     """An axis label and its position: a month below the chart, or a percentage beside it."""
 
     at: float
@@ -36,54 +36,54 @@ class Plot:
     today: Point
     target: float
     """Height of the target's line."""
-    months: Sequence[Mark]
-    scale: Sequence[Mark]
+    months: Sequence[AxisLabel]
+    scale: Sequence[AxisLabel]
     words: str
     """The text alternative for screen readers."""
 
 
-def plot(months: Sequence[Mapping[str, Any]], target: float) -> Plot | None:
+def build_plot(months: Sequence[Mapping[str, Any]], target: float) -> Plot | None:
     """Return the chart for the monthly trend, or None if there are fewer than 2 past months."""
-    past = [one for one in months if not one["ahead"]]
+    past = [month for month in months if not month["ahead"]]
     if len(past) < 2:
         return None
-    shares = [float(one["percent"]) for one in months]
-    low = max(0, int(min(*shares, target) // STEP * STEP - STEP))
+    shares = [float(month["percent"]) for month in months]
+    low = max(0, int(min(*shares, target) // GRID_STEP_PERCENT * GRID_STEP_PERCENT - GRID_STEP_PERCENT))
 
     def height(percent: float) -> float:
         return round(TOP + (HEIGHT - TOP - BOTTOM) * (100 - percent) / (100 - low), 1)
 
-    apart = (WIDTH - LEFT - RIGHT) / (len(months) - 1)
-    points = [(round(LEFT + apart * place, 1), height(share)) for place, share in enumerate(shares)]
-    here = len(past) - 1
+    spacing = (WIDTH - LEFT - RIGHT) / (len(months) - 1)
+    points = [(round(LEFT + spacing * index, 1), height(share)) for index, share in enumerate(shares)]
+    today_index = len(past) - 1
     first, last = past[0], past[-1]
-    said = f"Valid training, month by month: {first['percent']}% in {_month(first)}, {last['percent']}% now"
+    description = f"Valid training, month by month: {first['percent']}% in {_month_name(first)}, {last['percent']}% now"
     if len(months) > len(past):
-        said += f", {months[-1]['percent']}% in {_month(months[-1])} if nobody learns anything"
+        description += f", {months[-1]['percent']}% in {_month_name(months[-1])} if nobody learns anything"
     return Plot(
-        past=_line(points[: here + 1]),
-        ahead=_line(points[here:]) if len(points) > here + 1 else "",
-        today=points[here],
+        past=_polyline(points[: today_index + 1]),
+        ahead=_polyline(points[today_index:]) if len(points) > today_index + 1 else "",
+        today=points[today_index],
         target=height(target),
-        months=[Mark(at, _short(one)) for (at, _), one in zip(points, months, strict=True)],
-        scale=[Mark(height(percent), f"{percent}%") for percent in range(100, low - 1, -STEP * (1 + (low < 50)))],
-        words=f"{said}. The target is {target:g}%.",
+        months=[AxisLabel(at, _short_month_name(month)) for (at, _), month in zip(points, months, strict=True)],
+        scale=[AxisLabel(height(percent), f"{percent}%") for percent in range(100, low - 1, -GRID_STEP_PERCENT * (1 + (low < 50)))],
+        words=f"{description}. The target is {target:g}%.",
     )
 
 
-def change(months: Sequence[Mapping[str, Any]]) -> float:
+def quarterly_change(months: Sequence[Mapping[str, Any]]) -> float:
     """Return the change in percentage points over the last 3 months; 0 if unknown."""
-    past = [float(one["percent"]) for one in months if not one["ahead"]]
+    past = [float(month["percent"]) for month in months if not month["ahead"]]
     return round(past[-1] - past[-4], 1) if len(past) > 3 else 0.0
 
 
-def _line(points: Sequence[Point]) -> str:
+def _polyline(points: Sequence[Point]) -> str:
     return " ".join(f"{x:g},{y:g}" for x, y in points)
 
 
-def _month(one: Mapping[str, Any]) -> str:
-    return f"{date.fromisoformat(one['day']):%B %Y}"
+def _month_name(month: Mapping[str, Any]) -> str:
+    return f"{date.fromisoformat(month['day']):%B %Y}"
 
 
-def _short(one: Mapping[str, Any]) -> str:
-    return f"{date.fromisoformat(one['day']):%b}"
+def _short_month_name(month: Mapping[str, Any]) -> str:
+    return f"{date.fromisoformat(month['day']):%b}"

@@ -5,173 +5,173 @@ from typing import Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.doing import (
-    SAY_WHY,
-    act,
+    REASON_REQUIRED_MESSAGE,
+    call_action,
     fetch_json,
-    number_of,
-    told,
-    why_of,
+    parse_number,
+    form_field,
+    form_reason,
 )
-from services.console.web.pages.mappings.lines import DIRECTIONS, EXPIRIES, FIELDS, form_of, read_form, seal, with_row
-from services.console.web.pages.mappings.naming import Names, names
-from services.console.web.site import PageError, Visit
-from services.console.web.uploads import LONGEST
-from shared.config.mappings import Row, as_json, as_yaml, from_json, from_yaml
+from services.console.web.pages.mappings.lines import DIRECTIONS, EXPIRIES, FIELDS, form_values, read_form, content_hash, with_row
+from services.console.web.pages.mappings.naming import DisplayNames, fetch_names
+from services.console.web.site import PageError, PageRequest
+from services.console.web.uploads import MAX_TEXT_FORM_BYTES
+from shared.config.mappings import MappingRow, mappings_to_json, mappings_to_yaml, mappings_from_json, mappings_from_yaml
 from shared.contracts import mappings
 from shared.errors import DecisionError
 from shared.json_types import Json
 from shared.network.service_client import RefusedError
 
-CHANGED: Final = "Somebody changed the mappings meanwhile. Look at them again, then decide"
+CONFLICT_MESSAGE: Final = "Somebody changed the mappings meanwhile. Look at them again, then decide"
 NEW: Final = "new"
 
 
-async def current(visit: Visit) -> tuple[Json, int]:
+async def fetch_current(context: PageRequest) -> tuple[Json, int]:
     """Return the draft's content and version, or the active mappings and 0 if there is no draft."""
-    shown = await fetch_json(visit, mappings.GET_MAPPINGS.at(visit.vpd))
-    if shown["draft"]:
-        return shown["draft"]["content"], int(shown["draft"]["version"])
-    return shown["in_force"], 0
+    response = await fetch_json(context, mappings.GET_MAPPINGS.at(context.vpd))
+    if response["draft"]:
+        return response["draft"]["content"], int(response["draft"]["version"])
+    return response["in_force"], 0
 
 
-async def line(visit: Visit) -> Response:
+async def show_line(context: PageRequest) -> Response:
     """Show one draft mapping as a form. A new one can be prefilled from an unmapped item."""
-    content, _ = await current(visit)
-    number, row = _row(visit, content)
+    content, _ = await fetch_current(context)
+    number, row = _find_row(context, content)
     blank = dict.fromkeys(FIELDS, "") | {"direction": "both", "expiry": "lms"}
-    asked = {name: visit.asked(name) for name in ("competence_id", "competence", "certification")}
-    return await _form(visit, number, form_of(row) if row else blank | asked, seal(content), fits=row is None)
+    prefilled = {name: context.asked(name) for name in ("competence_id", "competence", "certification")}
+    return await _render_form(context, number, form_values(row) if row else blank | prefilled, content_hash(content), preselect=row is None)
 
 
-async def save(visit: Visit) -> Response:
+async def save(context: PageRequest) -> Response:
     """Change or add one mapping of the draft."""
-    content, _ = await current(visit)
-    number, before = _row(visit, content)
-    said = {name: told(visit, name, 700) for name in FIELDS}
-    row, problem = read_form(_as_before(said, before, await names(visit)), before)
-    why = why_of(visit)
+    content, _ = await fetch_current(context)
+    number, before = _find_row(context, content)
+    values = {name: form_field(context, name, 700) for name in FIELDS}
+    row, problem = read_form(_preserve_competence_naming(values, before, await fetch_names(context)), before)
+    why = form_reason(context)
     if problem is None and not why:
-        problem = ("line-why", SAY_WHY)
-    if problem is None and seal(content) != told(visit, "seen"):
-        problem = ("line-why", CHANGED)
+        problem = ("line-why", REASON_REQUIRED_MESSAGE)
+    if problem is None and content_hash(content) != form_field(context, "seen"):
+        problem = ("line-why", CONFLICT_MESSAGE)
     if problem is not None or row is None:
-        return await _form(visit, number, said, told(visit, "seen"), 422, problem)
+        return await _render_form(context, number, values, form_field(context, "seen"), 422, problem)
     try:
-        await keep(visit, with_row(content, number, row), why)
+        await save_draft(context, with_row(content, number, row), why)
     except RefusedError as error:
-        return await _form(visit, number, said, seal(content), 409, ("line-why", error.sentence))
-    return RedirectResponse(visit.path("mappings", "draft", done="draft"), 303)
+        return await _render_form(context, number, values, content_hash(content), 409, ("line-why", error.sentence))
+    return RedirectResponse(context.path("mappings", "draft", done="draft"), 303)
 
 
-async def remove(visit: Visit) -> Response:
+async def remove(context: PageRequest) -> Response:
     """Remove one mapping from the draft."""
-    content, _ = await current(visit)
-    number, row = _row(visit, content)
+    content, _ = await fetch_current(context)
+    number, row = _find_row(context, content)
     if row is None:
         raise PageError(404, "There is no such mapping in the draft.")
-    why = why_of(visit)
-    problem = None if why else ("remove-why", SAY_WHY)
-    if problem is None and seal(content) != told(visit, "seen"):
-        problem = ("remove-why", CHANGED)
+    why = form_reason(context)
+    problem = None if why else ("remove-why", REASON_REQUIRED_MESSAGE)
+    if problem is None and content_hash(content) != form_field(context, "seen"):
+        problem = ("remove-why", CONFLICT_MESSAGE)
     if problem is not None:
-        return await _form(visit, number, form_of(row), told(visit, "seen"), 422, problem)
+        return await _render_form(context, number, form_values(row), form_field(context, "seen"), 422, problem)
     try:
-        await keep(visit, with_row(content, number, None), why)
+        await save_draft(context, with_row(content, number, None), why)
     except RefusedError as error:
-        return await _form(visit, number, form_of(row), seal(content), 409, ("remove-why", error.sentence))
-    return RedirectResponse(visit.path("mappings", "draft", done="draft"), 303)
+        return await _render_form(context, number, form_values(row), content_hash(content), 409, ("remove-why", error.sentence))
+    return RedirectResponse(context.path("mappings", "draft", done="draft"), 303)
 
 
-async def written(visit: Visit) -> Response:
+async def show_yaml(context: PageRequest) -> Response:
     """Show the whole draft as YAML, to edit or replace by upload."""
-    content, number = await current(visit)
-    return _yaml(visit, as_yaml(from_json(content)), number, seal(content))
+    content, number = await fetch_current(context)
+    return _render_yaml(context, mappings_to_yaml(mappings_from_json(content)), number, content_hash(content))
 
 
-async def write(visit: Visit) -> Response:
+async def save_yaml(context: PageRequest) -> Response:
     """Save an uploaded file, or the text entered on the page, as the draft."""
-    text = visit.form.get("file", "")[:LONGEST]
-    text = text if text.strip() else visit.form.get("content", "").replace("\r\n", "\n")
-    content, number = await current(visit)
-    why, seen = why_of(visit), told(visit, "seen")
+    text = context.form.get("file", "")[:MAX_TEXT_FORM_BYTES]
+    text = text if text.strip() else context.form.get("content", "").replace("\r\n", "\n")
+    content, number = await fetch_current(context)
+    why, fingerprint = form_reason(context), form_field(context, "seen")
     try:
-        said = from_yaml(text)
+        mapping_set = mappings_from_yaml(text)
     except DecisionError as error:
-        sentence = error.sentence[:1].upper() + error.sentence[1:]
-        return _yaml(visit, text, number, seen, 422, ("yaml-content", sentence))
+        message = error.sentence[:1].upper() + error.sentence[1:]
+        return _render_yaml(context, text, number, fingerprint, 422, ("yaml-content", message))
     if not why:
-        return _yaml(visit, text, number, seen, 422, ("yaml-why", SAY_WHY))
-    if seal(content) != seen:
-        return _yaml(visit, text, number, seal(content), 409, ("yaml-why", CHANGED))
+        return _render_yaml(context, text, number, fingerprint, 422, ("yaml-why", REASON_REQUIRED_MESSAGE))
+    if content_hash(content) != fingerprint:
+        return _render_yaml(context, text, number, content_hash(content), 409, ("yaml-why", CONFLICT_MESSAGE))
     try:
-        await keep(visit, as_json(said), why)
+        await save_draft(context, mappings_to_json(mapping_set), why)
     except RefusedError as error:
-        return _yaml(visit, text, number, seen, 409, ("yaml-content", error.sentence))
-    return RedirectResponse(visit.path("mappings", "draft", done="draft"), 303)
+        return _render_yaml(context, text, number, fingerprint, 409, ("yaml-content", error.sentence))
+    return RedirectResponse(context.path("mappings", "draft", done="draft"), 303)
 
 
-async def keep(visit: Visit, content: Json, why: str) -> None:
+async def save_draft(context: PageRequest, content: Json, why: str) -> None:
     """Save this content as the draft. Raises RefusedError."""
-    await act(visit, mappings.SAVE_DRAFT.at(visit.vpd), who=visit.caller.who, why=why, content=content)
+    await call_action(context, mappings.SAVE_DRAFT.at(context.vpd), who=context.caller.who, why=why, content=content)
 
 
-def _row(visit: Visit, content: Json) -> tuple[int, Row | None]:
+def _find_row(context: PageRequest, content: Json) -> tuple[int, MappingRow | None]:
     """Return the number and mapping identified by the URL; 0 and None for a new one."""
-    name = str(visit.request.path_params["line"])
-    rows = from_json(content).mappings
-    number = number_of(name)
+    name = str(context.request.path_params["line"])
+    rows = mappings_from_json(content).mappings
+    number = parse_number(name)
     if name != NEW and not 0 < number <= len(rows):
         raise PageError(404, "There is no such mapping in the draft.")
     return (0, None) if name == NEW else (number, rows[number - 1])
 
 
-def _as_before(said: dict[str, str], before: Row | None, called: Names) -> dict[str, str]:
+def _preserve_competence_naming(values: dict[str, str], before: MappingRow | None, display_names: DisplayNames) -> dict[str, str]:
     """Return the form's fields, identifying the competence as before: by id, by name or by both."""
-    if before is None or said["competence"]:
-        return said
-    if said["competence_id"] and said["competence_id"] == before.competence_id:
-        return said | {"competence": before.competence}
+    if before is None or values["competence"]:
+        return values
+    if values["competence_id"] and values["competence_id"] == before.competence_id:
+        return values | {"competence": before.competence}
     if not before.competence_id and before.competence in (
-        said["competence_id"],
-        called.competence(said["competence_id"]),
+        values["competence_id"],
+        display_names.competence(values["competence_id"]),
     ):
-        return said | {"competence_id": "", "competence": before.competence}
-    return said
+        return values | {"competence_id": "", "competence": before.competence}
+    return values
 
 
-async def _form(
-    visit: Visit,
+async def _render_form(
+    context: PageRequest,
     number: int,
-    said: dict[str, str],
-    seen: str,
+    values: dict[str, str],
+    fingerprint: str,
     status: int = 200,
     problem: tuple[str, str] | None = None,
     *,
-    fits: bool = False,
+    preselect: bool = False,
 ) -> Response:
     """Render the mapping form. With ``preselect``, the suggested certification fills an empty choice."""
-    called = await names(visit)
-    key = said["competence_id"] or called.competence_id(said["competence"])
-    chosen = said["certification"] or (called.fits.get(key, "") if fits else "")
-    return visit.page(
+    display_names = await fetch_names(context)
+    key = values["competence_id"] or display_names.competence_id(values["competence"])
+    chosen = values["certification"] or (display_names.fits.get(key, "") if preselect else "")
+    return context.page(
         "mappings/line.html",
         status,
-        trust=visit.trust,
+        trust=context.trust,
         number=number,
         line=str(number) if number else NEW,
-        said=said | {"competence_id": key or said["competence"], "certification": chosen},
-        seen=seen,
+        said=values | {"competence_id": key or values["competence"], "certification": chosen},
+        seen=fingerprint,
         directions=DIRECTIONS,
         expiries=EXPIRIES,
-        competences=called.competence_choices,
-        certifications=called.certification_choices,
+        competences=display_names.competence_choices,
+        certifications=display_names.certification_choices,
         problem=problem,
     )
 
 
-def _yaml(
-    visit: Visit, text: str, number: int, seen: str, status: int = 200, problem: tuple[str, str] | None = None
+def _render_yaml(
+    context: PageRequest, text: str, number: int, fingerprint: str, status: int = 200, problem: tuple[str, str] | None = None
 ) -> Response:
-    return visit.page(
-        "mappings/yaml.html", status, trust=visit.trust, text=text, number=number, seen=seen, problem=problem
+    return context.page(
+        "mappings/yaml.html", status, trust=context.trust, text=text, number=number, seen=fingerprint, problem=problem
     )

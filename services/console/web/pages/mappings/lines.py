@@ -7,8 +7,8 @@ from typing import Final
 import msgspec
 from pydantic import ValidationError
 
-from services.console.web.days import SAY_DAY, typed_day
-from shared.config.mappings import PERIOD, MappingSet, Row, as_json, from_json
+from services.console.web.days import DATE_FORMAT_MESSAGE, parse_form_date
+from shared.config.mappings import PERIOD, MappingSet, MappingRow, mappings_to_json, mappings_from_json
 from shared.json_types import Json
 
 Problem = tuple[str, str]
@@ -24,18 +24,18 @@ EXPIRIES: Final = (
     ("esr", "By the renewal period of ESR's definition"),
     ("local", "By a period of your own"),
 )
-_BY_FORM: Final = re.compile(PERIOD)
+_PERIOD_PATTERN: Final = re.compile(PERIOD)
 
 
-def rows_of(content: Json) -> list[Json]:
+def table_rows(content: Json) -> list[Json]:
     """Return the mappings as table rows, numbered from 1."""
     return [
-        {"number": number, **form_of(row), "rules": row.accept is not None}
-        for number, row in enumerate(from_json(content).mappings, 1)
+        {"number": number, **form_values(row), "rules": row.accept is not None}
+        for number, row in enumerate(mappings_from_json(content).mappings, 1)
     ]
 
 
-def form_of(row: Row) -> dict[str, str]:
+def form_values(row: MappingRow) -> dict[str, str]:
     """Return a mapping as the fields of a form."""
     return {
         "competence_id": row.competence_id,
@@ -49,64 +49,64 @@ def form_of(row: Row) -> dict[str, str]:
     }
 
 
-def read_form(said: dict[str, str], before: Row | None) -> tuple[Row | None, Problem | None]:
+def read_form(said: dict[str, str], before: MappingRow | None) -> tuple[MappingRow | None, Problem | None]:
     """Return the mapping in a form, or the first validation error and its field.
 
     ``before`` is the previous mapping; its acceptance rules, which the form does not show, are preserved.
     """
-    problem = _wrong(said)
+    problem = _validate(said)
     if problem:
         return None, problem
     try:
-        row = Row.model_validate({name: value or None for name, value in said.items() if value})
+        row = MappingRow.model_validate({name: value or None for name, value in said.items() if value})
     except ValidationError as error:
         name = str(error.errors()[0]["loc"][0]) if error.errors()[0]["loc"] else "competence_id"
         return None, (name if name in FIELDS else "competence_id", "What was entered cannot be kept")
     return (row.model_copy(update={"accept": before.accept}) if before else row), None
 
 
-def _wrong(said: dict[str, str]) -> Problem | None:
-    if not (said["competence_id"] or said["competence"]):
+def _validate(values: dict[str, str]) -> Problem | None:
+    if not (values["competence_id"] or values["competence"]):
         return "competence_id", "Choose the competence"
-    if not said["certification"]:
+    if not values["certification"]:
         return "certification", "Choose the certification in the LMS"
-    return _wrong_days(said) or _wrong_period(said)
+    return _validate_dates(values) or _validate_period(values)
 
 
-def _wrong_days(said: dict[str, str]) -> Problem | None:
-    days = {name: typed_day(said[name]) for name in ("from", "until")}
+def _validate_dates(values: dict[str, str]) -> Problem | None:
+    days = {name: parse_form_date(values[name]) for name in ("from", "until")}
     for name, day in days.items():
-        if said[name] and day is None:
-            return name, f"{SAY_DAY}, or leave it empty"
+        if values[name] and day is None:
+            return name, f"{DATE_FORMAT_MESSAGE}, or leave it empty"
     if days["from"] and days["until"] and days["until"] < days["from"]:
         return "until", "The last day is before the first"
     return None
 
 
-def _wrong_period(said: dict[str, str]) -> Problem | None:
-    if said["period"] and said["expiry"] != "local":
+def _validate_period(values: dict[str, str]) -> Problem | None:
+    if values["period"] and values["expiry"] != "local":
         return "period", "A period needs the expiry by a period of your own"
-    if said["period"] and not _BY_FORM.match(said["period"]):
+    if values["period"] and not _PERIOD_PATTERN.match(values["period"]):
         return "period", "Write the period as 2 years, 18 months, 6 weeks or 90 days"
     return None
 
 
-def with_row(content: Json, number: int, row: Row | None) -> Json:
+def with_row(content: Json, number: int, row: MappingRow | None) -> Json:
     """Return the content with mapping ``number`` replaced, removed (``row`` is None) or added (0)."""
-    said = from_json(content)
-    rows = list(said.mappings)
+    mapping_set = mappings_from_json(content)
+    rows = list(mapping_set.mappings)
     if number == 0 and row is not None:
         rows.append(row)
     else:
         rows[number - 1 : number] = [row] if row is not None else []
-    return as_json(said.model_copy(update={"mappings": tuple(rows)}))
+    return mappings_to_json(mapping_set.model_copy(update={"mappings": tuple(rows)}))
 
 
-def rest_of(content: Json) -> MappingSet:
+def without_mappings(content: Json) -> MappingSet:
     """Return everything in the content except the mappings."""
-    return from_json({name: value for name, value in content.items() if name != "mappings"})
+    return mappings_from_json({name: value for name, value in content.items() if name != "mappings"})
 
 
-def seal(content: Json) -> str:
+def content_hash(content: Json) -> str:
     """Return a hash of the content, which forms carry to detect concurrent changes."""
     return hashlib.sha256(msgspec.json.encode(content, order="sorted")).hexdigest()[:24]

@@ -8,7 +8,7 @@ from typing import Any
 from services.console.web.doing import (
     fetch_optional_json,
 )
-from services.console.web.site import Visit
+from services.console.web.site import PageRequest
 from shared.contracts import mappings
 from shared.json_types import Json
 
@@ -17,7 +17,7 @@ Choice = tuple[str, str]
 
 
 @dataclass(frozen=True, slots=True)
-class Names:
+class DisplayNames:
     """ESR competences by id and LMS certifications by ID number, as far as they are available."""
 
     competences: Mapping[str, str] = field(default_factory=dict)
@@ -31,7 +31,7 @@ class Names:
 
     def competence_id(self, name: str) -> str:
         """Return the id of the competence with exactly this name, empty where there is none."""
-        return next((key for key, called in self.competences.items() if called == name), "")
+        return next((key for key, label in self.competences.items() if label == name), "")
 
     def certification(self, idnumber: str) -> str:
         """Return a certification's name, or its ID number where no name is known."""
@@ -45,35 +45,35 @@ class Names:
     @property
     def competence_choices(self) -> list[Choice]:
         """The competences to choose from, by name."""
-        return sorted(self.competences.items(), key=lambda one: (one[1].casefold(), one[0]))
+        return sorted(self.competences.items(), key=lambda item: (item[1].casefold(), item[0]))
 
 
 def choices(certifications: Iterable[Json]) -> list[Choice]:
     """Return certifications as choices, by name."""
-    return sorted(((one["idnumber"], words_for(one)) for one in certifications), key=lambda one: one[1].casefold())
+    return sorted(((item["idnumber"], certification_label(item)) for item in certifications), key=lambda item: item[1].casefold())
 
 
-def words_for(certification: Mapping[str, Any]) -> str:
+def certification_label(certification: Mapping[str, Any]) -> str:
     """Format a certification as ``Fire safety (FIRE-2Y), 2 years``."""
     name, idnumber = certification["name"], certification["idnumber"]
-    called = f"{name} ({idnumber})" if name and name != idnumber else str(idnumber)
-    return f"{called}, {period(certification['period'])}" if certification["period"] else called
+    label = f"{name} ({idnumber})" if name and name != idnumber else str(idnumber)
+    return f"{label}, {format_period(certification['period'])}" if certification["period"] else label
 
 
-def period(said: str) -> str:
+def format_period(text: str) -> str:
     """Format Totara's ``3 year`` as ``3 years``."""
-    number, _, unit = said.partition(" ")
-    return f"{said}s" if number != "1" and unit and not unit.endswith("s") else said
+    number, _, unit = text.partition(" ")
+    return f"{text}s" if number != "1" and unit and not unit.endswith("s") else text
 
 
-async def names(visit: Visit) -> Names:
+async def fetch_names(context: PageRequest) -> DisplayNames:
     """Fetch the display names. Any that are unavailable are omitted."""
-    defined, proposal = await asyncio.gather(
-        fetch_optional_json(visit, mappings.LIST_DEFINITIONS.at(visit.vpd)),
-        fetch_optional_json(visit, mappings.GET_PROPOSAL.at(visit.vpd)),
+    definitions, proposal = await asyncio.gather(
+        fetch_optional_json(context, mappings.LIST_DEFINITIONS.at(context.vpd)),
+        fetch_optional_json(context, mappings.GET_PROPOSAL.at(context.vpd)),
     )
-    return Names(
-        {one["competence_id"]: one["competence"] for one in defined or ()},
-        {one["idnumber"]: one for one in (proposal or {}).get("certifications", ())},
-        {one["competence_id"]: one["certification"] for one in (proposal or {}).get("competences", ())},
+    return DisplayNames(
+        {item["competence_id"]: item["competence"] for item in definitions or ()},
+        {item["idnumber"]: item for item in (proposal or {}).get("certifications", ())},
+        {item["competence_id"]: item["certification"] for item in (proposal or {}).get("competences", ())},
     )

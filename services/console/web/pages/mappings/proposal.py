@@ -6,97 +6,97 @@ from typing import Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.doing import (
-    SAY_WHY,
+    REASON_REQUIRED_MESSAGE,
     fetch_json,
-    told,
-    why_of,
+    form_field,
+    form_reason,
 )
-from services.console.web.pages.mappings.draft import CHANGED, current, keep
-from services.console.web.pages.mappings.lines import seal
+from services.console.web.pages.mappings.draft import CONFLICT_MESSAGE, fetch_current, save_draft
+from services.console.web.pages.mappings.lines import content_hash
 from services.console.web.pages.mappings.naming import Choice, choices
-from services.console.web.site import Visit
-from shared.config.mappings import Row, as_json, from_json
+from services.console.web.site import PageRequest
+from shared.config.mappings import MappingRow, mappings_to_json, mappings_from_json
 from shared.contracts import mappings
 from shared.json_types import Json
 from shared.network.service_client import RefusedError
 
 Problem = tuple[str, str]
-REASON: Final = "Chosen from the proposal by subject, level and period"
+DEFAULT_REASON: Final = "Chosen from the proposal by subject, level and period"
 
 
-async def show(visit: Visit) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show the unmapped competences, with certain matches ticked."""
-    return await _page(visit)
+    return await _render(context)
 
 
-async def take(visit: Visit) -> Response:
+async def accept(context: PageRequest) -> Response:
     """Add the ticked mappings to the draft and redirect to the preview."""
-    proposal = await fetch_json(visit, mappings.GET_PROPOSAL.at(visit.vpd))
-    content, _ = await current(visit)
-    rows = _rows(proposal, visit.form)
-    chosen = [one for one in rows if one["ticked"]]
-    problem = _wrong(chosen, why_of(visit))
-    if problem is None and seal(content) != told(visit, "seen"):
-        problem = ("why", CHANGED)
+    proposal = await fetch_json(context, mappings.GET_PROPOSAL.at(context.vpd))
+    content, _ = await fetch_current(context)
+    rows = _build_rows(proposal, context.form)
+    chosen = [row for row in rows if row["ticked"]]
+    problem = _validate(chosen, form_reason(context))
+    if problem is None and content_hash(content) != form_field(context, "seen"):
+        problem = ("why", CONFLICT_MESSAGE)
     if problem is not None:
-        return await _page(visit, 422, problem)
-    held = from_json(content)
+        return await _render(context, 422, problem)
+    existing = mappings_from_json(content)
     new = tuple(
-        Row(competence_id=one["competence_id"], certification=one["chosen"], direction=one["direction"])
-        for one in chosen
+        MappingRow(competence_id=row["competence_id"], certification=row["chosen"], direction=row["direction"])
+        for row in chosen
     )
     try:
-        await keep(visit, as_json(held.model_copy(update={"mappings": (*held.mappings, *new)})), why_of(visit))
+        await save_draft(context, mappings_to_json(existing.model_copy(update={"mappings": (*existing.mappings, *new)})), form_reason(context))
     except RefusedError as error:
-        return await _page(visit, 409, ("why", error.sentence))
-    return RedirectResponse(visit.path("mappings", "preview"), 303)
+        return await _render(context, 409, ("why", error.sentence))
+    return RedirectResponse(context.path("mappings", "preview"), 303)
 
 
-async def _page(visit: Visit, status: int = 200, problem: Problem | None = None) -> Response:
-    proposal = await fetch_json(visit, mappings.GET_PROPOSAL.at(visit.vpd))
-    content, number = await current(visit)
-    rows = _rows(proposal, visit.form)
-    return visit.page(
+async def _render(context: PageRequest, status: int = 200, problem: Problem | None = None) -> Response:
+    proposal = await fetch_json(context, mappings.GET_PROPOSAL.at(context.vpd))
+    content, number = await fetch_current(context)
+    rows = _build_rows(proposal, context.form)
+    return context.page(
         "mappings/proposal.html",
         status,
-        trust=visit.trust,
+        trust=context.trust,
         rows=rows,
-        fitting=sum(one["sure"] for one in rows),
+        fitting=sum(row["sure"] for row in rows),
         certifications=choices(proposal["certifications"]),
         listed=proposal["listed"],
         number=number,
-        seen=seal(content),
-        why=why_of(visit) if visit.form else REASON,
+        seen=content_hash(content),
+        why=form_reason(context) if context.form else DEFAULT_REASON,
         problem=problem,
     )
 
 
-def _rows(proposal: Json, form: Mapping[str, str]) -> list[Json]:
+def _build_rows(proposal: Json, form: Mapping[str, str]) -> list[Json]:
     """Return the competences with their selections, listing first those that need a choice.
 
     Without JavaScript, changing a row's certification does not tick it, so a change counts as a tick.
     """
-    words = dict(choices(proposal["certifications"]))
+    labels = dict(choices(proposal["certifications"]))
     rows: list[Json] = []
-    for one in proposal["competences"]:
-        key = one["competence_id"]
-        chosen, ticked = one["certification"], one["sure"]
+    for row in proposal["competences"]:
+        key = row["competence_id"]
+        chosen, ticked = row["certification"], row["sure"]
         if form:
             chosen = form.get(f"as-{key}", "")
             ticked = f"take-{key}" in form or bool(chosen and chosen != form.get(f"offered-{key}", ""))
         best: list[Choice] = [
-            (name, words[name]) for name in dict.fromkeys((one["certification"], *one["others"])) if name in words
+            (name, labels[name]) for name in dict.fromkeys((row["certification"], *row["others"])) if name in labels
         ]
-        rows.append(one | {"chosen": chosen, "ticked": ticked, "best": best})
-    rows.sort(key=lambda one: (one["sure"], not one["best"]))
-    return [one | {"place": place} for place, one in enumerate(rows, 1)]
+        rows.append(row | {"chosen": chosen, "ticked": ticked, "best": best})
+    rows.sort(key=lambda row: (row["sure"], not row["best"]))
+    return [row | {"place": index} for index, row in enumerate(rows, 1)]
 
 
-def _wrong(chosen: list[Json], why: str) -> Problem | None:
+def _validate(chosen: list[Json], why: str) -> Problem | None:
     if not chosen:
         return "take-1", "Tick at least one competence"
-    for one in chosen:
-        if not one["chosen"]:
-            name = one["subject"] or one["competence"]
-            return f"as-{one['place']}", f"Choose a certification for {name}, or take the tick away"
-    return None if why else ("why", SAY_WHY)
+    for row in chosen:
+        if not row["chosen"]:
+            name = row["subject"] or row["competence"]
+            return f"as-{row['place']}", f"Choose a certification for {name}, or take the tick away"
+    return None if why else ("why", REASON_REQUIRED_MESSAGE)

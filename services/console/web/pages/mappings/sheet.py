@@ -6,15 +6,15 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
-from services.console.web.days import SAY_DAY, typed_day
-from services.console.web.pages.mappings.naming import Names, choices, words_for
+from services.console.web.days import DATE_FORMAT_MESSAGE, parse_form_date
+from services.console.web.pages.mappings.naming import DisplayNames, choices, certification_label
 from shared.codes import LmsCode
-from shared.config.mappings import MappingSet, Row
+from shared.config.mappings import MappingSet, MappingRow
 from shared.saved.days import MonthFirstDetector
 from shared.saved.headings import Heading, Headings
 from shared.saved.rows import UnreadableFileError
-from shared.saved.spoilt import SPOILT, restore_whole_number
-from shared.saved.tables import Table, Written, open_table
+from shared.saved.spoilt import CELL_ERROR, restore_whole_number
+from shared.saved.tables import Table, CsvFormat, open_table
 from shared.spreadsheets import FORMULA_PREFIXES
 
 ID, COMPETENCE, CERTIFICATION, DIRECTION, FIRST, LAST, EXPIRY, PERIOD, NOTE = HEADINGS = (
@@ -23,21 +23,21 @@ ID, COMPETENCE, CERTIFICATION, DIRECTION, FIRST, LAST, EXPIRY, PERIOD, NOTE = HE
 )  # fmt: skip
 DIRECTIONS: Final = {"both": "Both ways", "to-lms": "To the LMS", "to-esr": "To ESR"}
 EXPIRIES: Final = {"lms": "As the LMS", "esr": "By ESR's period", "local": "Own period"}
-MOST_FAULTS: Final = 5
+MAX_ERRORS_SHOWN: Final = 5
 _FIELDS: Final = {
     "competence_id": ID, "competence": COMPETENCE, "certification": CERTIFICATION, "direction": DIRECTION,
     "from": FIRST, "until": LAST, "expiry": EXPIRY, "period": PERIOD,
 }  # fmt: skip
 _ALIASES: Final = {FIRST: ("From", "Start", "Start date"), LAST: ("Until", "End", "End date")}
-_SOUGHT: Final = Headings(tuple(Heading(name, name == CERTIFICATION, _ALIASES.get(name, ())) for name in HEADINGS))
-_DAYS: Final = ("from", "until")
+_EXPECTED_HEADINGS: Final = Headings(tuple(Heading(name, name == CERTIFICATION, _ALIASES.get(name, ())) for name in HEADINGS))
+_DATE_FIELDS: Final = ("from", "until")
 
 
 class SheetError(ValueError):
     """The spreadsheet is not valid as mappings. The message names the rows and columns."""
 
 
-def rows_of(said: MappingSet, names: Names, proposed: Sequence[Mapping[str, Any]] = ()) -> list[list[str]]:
+def to_rows(mapping_set: MappingSet, names: DisplayNames, proposed: Sequence[Mapping[str, Any]] = ()) -> list[list[str]]:
     """Return mappings as rows, then what is proposed for the competences that have none."""
     rows = [
         [
@@ -51,54 +51,54 @@ def rows_of(said: MappingSet, names: Names, proposed: Sequence[Mapping[str, Any]
             row.period,
             "",
         ]
-        for row in said.mappings
+        for row in mapping_set.mappings
     ]
-    for one in proposed:
-        chosen = certification_cell(one["certification"], names) if one["sure"] else ""
-        note = f"{'Proposed' if chosen else 'Choose a certification'}: {one['reason']}"
-        fixed = [DIRECTIONS[one["direction"]], "", "", EXPIRIES["lms"], "", note]
-        rows.append([one["competence_id"], one["competence"], chosen, *fixed])
+    for proposal in proposed:
+        chosen = certification_cell(proposal["certification"], names) if proposal["sure"] else ""
+        note = f"{'Proposed' if chosen else 'Choose a certification'}: {proposal['reason']}"
+        fixed = [DIRECTIONS[proposal["direction"]], "", "", EXPIRIES["lms"], "", note]
+        rows.append([proposal["competence_id"], proposal["competence"], chosen, *fixed])
     return rows
 
 
-def certification_cell(idnumber: str, names: Names) -> str:
+def certification_cell(idnumber: str, names: DisplayNames) -> str:
     """Format a certification as in the drop-down list: name, ID number and period."""
     known = names.certifications.get(idnumber)
-    return words_for(known) if known else idnumber
+    return certification_label(known) if known else idnumber
 
 
-def read(content: bytes, held: MappingSet, names: Names) -> MappingSet:
+def read(content: bytes, existing: MappingSet, names: DisplayNames) -> MappingSet:
     """Return the existing set with its mappings replaced by the spreadsheet's. Raises SheetError.
 
     Rows without a certification are skipped. Anything without a column is preserved: a mapping's own rules, and
     settings that are not mappings.
     """
-    return read_with_warnings(content, held, names)[0]
+    return read_with_warnings(content, existing, names)[0]
 
 
-def read_with_warnings(content: bytes, held: MappingSet, names: Names) -> tuple[MappingSet, list[str]]:
+def read_with_warnings(content: bytes, existing: MappingSet, names: DisplayNames) -> tuple[MappingSet, list[str]]:
     """As ``read``, with warnings about the file, such as the columns that were ignored."""
-    cells = {_plain(words): idnumber for idnumber, words in _certifications(names)}
-    rows: list[Row] = []
-    faults: list[str] = []
+    cells = {_normalise(words): idnumber for idnumber, words in _certification_aliases(names)}
+    rows: list[MappingRow] = []
+    errors: list[str] = []
     try:
-        table = open_table(io.BytesIO(content), _SOUGHT, Written())
+        table = open_table(io.BytesIO(content), _EXPECTED_HEADINGS, CsvFormat())
         if not {ID, COMPETENCE} & table.columns.keys():
             raise SheetError(f"the headings lack '{COMPETENCE}'")
-        for number, said in _read_values(table, faults):
-            said["certification"] = cells.get(_plain(said["certification"]), said["certification"])
-            row = _row(said, number, faults)
+        for number, values in _read_values(table, errors):
+            values["certification"] = cells.get(_normalise(values["certification"]), values["certification"])
+            row = _parse_row(values, number, errors)
             if row is not None:
-                rows.append(_as_before(row, held))
+                rows.append(_restore_hidden_fields(row, existing))
     except UnreadableFileError as error:
         raise SheetError(error.sentence) from None
-    if faults:
-        more = f"; and {len(faults) - MOST_FAULTS} more" if len(faults) > MOST_FAULTS else ""
-        raise SheetError("; ".join(faults[:MOST_FAULTS]) + more)
-    return held.model_copy(update={"mappings": tuple(rows)}), [text for _, text in table.list_warnings()]
+    if errors:
+        more = f"; and {len(errors) - MAX_ERRORS_SHOWN} more" if len(errors) > MAX_ERRORS_SHOWN else ""
+        raise SheetError("; ".join(errors[:MAX_ERRORS_SHOWN]) + more)
+    return existing.model_copy(update={"mappings": tuple(rows)}), [text for _, text in table.list_warnings()]
 
 
-def _read_values(table: Table, faults: list[str]) -> Iterator[tuple[int, dict[str, str]]]:
+def _read_values(table: Table, errors: list[str]) -> Iterator[tuple[int, dict[str, str]]]:
     """Yield the number and the values of each row that names a certification, with days in ISO form."""
     order = MonthFirstDetector[str]()
     for line in table.scan():
@@ -106,55 +106,55 @@ def _read_values(table: Table, faults: list[str]) -> Iterator[tuple[int, dict[st
         if not values["certification"]:
             continue
         values["competence_id"] = restore_whole_number(values["competence_id"])
-        for name in _DAYS:
+        for name in _DATE_FIELDS:
             order.add(values[name], f"row {line.line}, {_FIELDS[name]}")
-        days = {name: typed_day(values[name]) for name in _DAYS if values[name]}
+        days = {name: parse_form_date(values[name]) for name in _DATE_FIELDS if values[name]}
         if len(line.cells) > table.width:
-            faults.append(f"row {line.line}: a row has the wrong number of columns; quote values that hold a comma")
-        elif spoilt := [name for name, value in values.items() if SPOILT.fullmatch(value)]:
-            faults.append(f"row {line.line}, {_FIELDS[spoilt[0]]}: {LmsCode.L109.meaning}")
+            errors.append(f"row {line.line}: a row has the wrong number of columns; quote values that hold a comma")
+        elif corrupted := [name for name, value in values.items() if CELL_ERROR.fullmatch(value)]:
+            errors.append(f"row {line.line}, {_FIELDS[corrupted[0]]}: {LmsCode.L109.meaning}")
         elif unreadable := [name for name, day in days.items() if day is None]:
-            faults.append(f"row {line.line}, {_FIELDS[unreadable[0]]}: {SAY_DAY.lower()}")
+            errors.append(f"row {line.line}, {_FIELDS[unreadable[0]]}: {DATE_FORMAT_MESSAGE.lower()}")
         else:
             yield line.line, values | {name: str(day) for name, day in days.items()}
-    if order.place:
-        raise SheetError(f"{order.place}: {LmsCode.L009.meaning}; write every day as 31/03/2026")
+    if order.location:
+        raise SheetError(f"{order.location}: {LmsCode.L009.meaning}; write every day as 31/03/2026")
 
 
-def _row(said: dict[str, str], number: int, faults: list[str]) -> Row | None:
+def _parse_row(values: dict[str, str], number: int, errors: list[str]) -> MappingRow | None:
     for name, words in (("direction", DIRECTIONS), ("expiry", EXPIRIES)):
-        coded = {_plain(word): code for code, word in words.items()} | {code: code for code in words}
-        if said[name] and _plain(said[name]) not in coded:
-            faults.append(f"row {number}, {_FIELDS[name]}: write {', '.join(words.values())}")
+        coded = {_normalise(word): code for code, word in words.items()} | {code: code for code in words}
+        if values[name] and _normalise(values[name]) not in coded:
+            errors.append(f"row {number}, {_FIELDS[name]}: write {', '.join(words.values())}")
             return None
-        said[name] = coded.get(_plain(said[name]), "")
+        values[name] = coded.get(_normalise(values[name]), "")
     try:
-        return Row.model_validate({name: value for name, value in said.items() if value})
+        return MappingRow.model_validate({name: value for name, value in values.items() if value})
     except ValidationError as error:
         first = error.errors()[0]
         column = _FIELDS.get(str(first["loc"][0]), "") if first["loc"] else ""
-        told = "write it as 2 years, 18 months, 6 weeks or 90 days" if column == PERIOD else ""
-        told = told or str(first["msg"]).removeprefix("Value error, ")
-        faults.append(f"row {number}{f', {column}' if column else ''}: {told}")
+        message = "write it as 2 years, 18 months, 6 weeks or 90 days" if column == PERIOD else ""
+        message = message or str(first["msg"]).removeprefix("Value error, ")
+        errors.append(f"row {number}{f', {column}' if column else ''}: {message}")
         return None
 
 
-def _as_before(row: Row, held: MappingSet) -> Row:
+def _restore_hidden_fields(row: MappingRow, existing: MappingSet) -> MappingRow:
     """Restore what the columns omit: whether the row is identified by id or name, and its own rules."""
-    same = [one for one in held.mappings if one.competence_id == row.competence_id and row.competence_id]
+    same = [mapping for mapping in existing.mappings if mapping.competence_id == row.competence_id and row.competence_id]
     name = "" if row.competence_id else row.competence
     row = row.model_copy(update={"competence": same[0].competence if same else name})
-    about = (row.said, row.certification, row.direction)
-    accept = [one.accept for one in held.mappings if (one.said, one.certification, one.direction) == about]
+    identity = (row.said, row.certification, row.direction)
+    accept = [mapping.accept for mapping in existing.mappings if (mapping.said, mapping.certification, mapping.direction) == identity]
     return row.model_copy(update={"accept": accept[0] if accept else None})
 
 
-def _certifications(names: Names) -> list[tuple[str, str]]:
+def _certification_aliases(names: DisplayNames) -> list[tuple[str, str]]:
     """Return every way a cell can name a certification, excluding ambiguous names."""
     known = names.certifications.values()
-    called = [one["name"] for one in known]
-    alone = [(one["idnumber"], one["name"]) for one in known if one["name"] and called.count(one["name"]) == 1]
-    return [*alone, *choices(known), *((key, key) for key in names.certifications)]
+    all_names = [certification["name"] for certification in known]
+    unique = [(certification["idnumber"], certification["name"]) for certification in known if certification["name"] and all_names.count(certification["name"]) == 1]
+    return [*unique, *choices(known), *((key, key) for key in names.certifications)]
 
 
 def _cell(line: Sequence[str], column: int | None) -> str:
@@ -162,5 +162,5 @@ def _cell(line: Sequence[str], column: int | None) -> str:
     return text[1:] if text.startswith("'") and text[1:].startswith(FORMULA_PREFIXES) else text
 
 
-def _plain(text: str) -> str:
+def _normalise(text: str) -> str:
     return " ".join(text.casefold().split())

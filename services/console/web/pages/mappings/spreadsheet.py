@@ -7,19 +7,19 @@ from starlette.responses import RedirectResponse, Response
 
 from services.console.web import uploads
 from services.console.web.doing import (
-    LONGEST_WHY,
-    SAY_WHY,
+    MAX_REASON_LENGTH,
+    REASON_REQUIRED_MESSAGE,
     fetch_json,
-    told,
-    why_of,
+    form_field,
+    form_reason,
 )
 from services.console.web.pages.mappings import sheet
-from services.console.web.pages.mappings.draft import CHANGED, current, keep
-from services.console.web.pages.mappings.lines import seal
-from services.console.web.pages.mappings.naming import choices, names
-from services.console.web.sheets import Form, table_file
-from services.console.web.site import Visit
-from shared.config.mappings import as_json, from_json
+from services.console.web.pages.mappings.draft import CONFLICT_MESSAGE, fetch_current, save_draft
+from services.console.web.pages.mappings.lines import content_hash
+from services.console.web.pages.mappings.naming import choices, fetch_names
+from services.console.web.sheets import DownloadFormat, table_response
+from services.console.web.site import PageRequest
+from shared.config.mappings import mappings_to_json, mappings_from_json
 from shared.contracts.mappings import GET_PROPOSAL
 from shared.network.service_client import RefusedError
 from shared.spreadsheets import Sheet
@@ -27,50 +27,50 @@ from shared.spreadsheets import Sheet
 MAX_NOTE_CHARACTERS: Final = 500
 
 
-async def show(visit: Visit) -> Response:
+async def show(context: PageRequest) -> Response:
     """Show the download and upload page."""
-    return await _page(visit)
+    return await _render(context)
 
 
-async def _page(visit: Visit, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
-    content, number = await current(visit)
-    about: dict[str, Any] = {"number": number, "seen": seal(content), "problem": problem}
-    return visit.page("mappings/spreadsheet.html", status, trust=visit.trust, **about)
+async def _render(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+    content, number = await fetch_current(context)
+    variables: dict[str, Any] = {"number": number, "seen": content_hash(content), "problem": problem}
+    return context.page("mappings/spreadsheet.html", status, trust=context.trust, **variables)
 
 
-async def download(visit: Visit) -> Response:
+async def download(context: PageRequest) -> Response:
     """Download the draft or active mappings, with proposals for unmapped competences."""
-    content, _ = await current(visit)
-    proposal, called = await fetch_json(visit, GET_PROPOSAL.at(visit.vpd)), await names(visit)
-    there = [[words] for _, words in choices(proposal["certifications"])]
+    content, _ = await fetch_current(context)
+    proposal, display_names = await fetch_json(context, GET_PROPOSAL.at(context.vpd)), await fetch_names(context)
+    certification_rows = [[label] for _, label in choices(proposal["certifications"])]
     lists: dict[str, Any] = {
         sheet.DIRECTION: list(sheet.DIRECTIONS.values()),
         sheet.EXPIRY: list(sheet.EXPIRIES.values()),
     }
-    if there:
-        lists[sheet.CERTIFICATION] = f"=Certifications!$A$2:$A${len(there) + 1}"
-    rows = sheet.rows_of(from_json(content), called, proposal["competences"])
-    form: Form = "csv" if visit.asked("format") == "csv" else "xlsx"
+    if certification_rows:
+        lists[sheet.CERTIFICATION] = f"=Certifications!$A$2:$A${len(certification_rows) + 1}"
+    rows = sheet.to_rows(mappings_from_json(content), display_names, proposal["competences"])
+    file_format: DownloadFormat = "csv" if context.asked("format") == "csv" else "xlsx"
     mappings = Sheet("Mappings", sheet.HEADINGS, rows, lists)
-    return table_file(f"mappings-{visit.vpd}", form, mappings, Sheet("Certifications", ["Certification"], there))
+    return table_response(f"mappings-{context.vpd}", file_format, mappings, Sheet("Certifications", ["Certification"], certification_rows))
 
 
-async def take(visit: Visit) -> Response:
+async def upload(context: PageRequest) -> Response:
     """Save an uploaded spreadsheet as the draft. Redirect to the preview, or to the draft if there are warnings."""
-    file = visit.files.get("file", uploads.Upload()).content
-    content, _ = await current(visit)
+    file = context.files.get("file", uploads.Upload()).content
+    content, _ = await fetch_current(context)
     if not file.strip():
-        return await _page(visit, 422, ("file", "Choose the spreadsheet"))
-    if not why_of(visit):
-        return await _page(visit, 422, ("why", SAY_WHY))
-    if seal(content) != told(visit, "seen"):
-        return await _page(visit, 409, ("why", CHANGED))
+        return await _render(context, 422, ("file", "Choose the spreadsheet"))
+    if not form_reason(context):
+        return await _render(context, 422, ("why", REASON_REQUIRED_MESSAGE))
+    if content_hash(content) != form_field(context, "seen"):
+        return await _render(context, 409, ("why", CONFLICT_MESSAGE))
     try:
-        said, warnings = await asyncio.to_thread(sheet.read_with_warnings, file, from_json(content), await names(visit))
+        mapping_set, warnings = await asyncio.to_thread(sheet.read_with_warnings, file, mappings_from_json(content), await fetch_names(context))
         note = f" ({'; '.join(warnings)[:MAX_NOTE_CHARACTERS]})" if warnings else ""
-        await keep(visit, as_json(said), why_of(visit)[: LONGEST_WHY - len(note)] + note)
+        await save_draft(context, mappings_to_json(mapping_set), form_reason(context)[: MAX_REASON_LENGTH - len(note)] + note)
     except sheet.SheetError as error:
-        return await _page(visit, 422, ("file", f"Nothing is changed: {error}"))
+        return await _render(context, 422, ("file", f"Nothing is changed: {error}"))
     except RefusedError as error:
-        return await _page(visit, 409, ("file", error.sentence))
-    return RedirectResponse(visit.path("mappings", "draft" if warnings else "preview"), 303)
+        return await _render(context, 409, ("file", error.sentence))
+    return RedirectResponse(context.path("mappings", "draft" if warnings else "preview"), 303)

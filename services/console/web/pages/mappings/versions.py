@@ -5,32 +5,32 @@ from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.days import SAY_DAY, typed_day
+from services.console.web.days import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.doing import (
-    SAY_WHY,
-    act,
+    REASON_REQUIRED_MESSAGE,
+    call_action,
     audit_as,
     fetch_json,
     fetch_optional_json,
-    told,
-    why_of,
+    form_field,
+    form_reason,
 )
 from services.console.web.pages.mappings import draft as mapping_edit
 from services.console.web.pages.mappings import proposal, spreadsheet
-from services.console.web.pages.mappings.draft import CHANGED, current, keep
-from services.console.web.pages.mappings.effects import sentence
-from services.console.web.pages.mappings.lines import rest_of, rows_of, seal
-from services.console.web.pages.mappings.naming import names
-from services.console.web.site import Page, PageError, Visit
-from shared.config.mappings import Row, as_yaml, from_json
+from services.console.web.pages.mappings.draft import CONFLICT_MESSAGE, fetch_current, save_draft
+from services.console.web.pages.mappings.effects import describe_effects
+from services.console.web.pages.mappings.lines import without_mappings, table_rows, content_hash
+from services.console.web.pages.mappings.naming import fetch_names
+from services.console.web.site import Page, PageError, PageRequest
+from shared.config.mappings import MappingRow, mappings_to_yaml, mappings_from_json
 from shared.contracts import mappings
 from shared.contracts.operation import AnyOperation
 from shared.json_types import Json
 from shared.network.service_client import RefusedError
 
-SHOWN: Final = 20
-SAMPLE: Final = 3
-DONE: Final = {
+MAX_UNMAPPED_SHOWN: Final = 20
+PREVIEW_SAMPLE_SIZE: Final = 3
+SUCCESS_MESSAGES: Final = {
     "draft": "The draft is changed. Nothing is in force until it is applied.",
     "discard": "The draft is thrown away.",
     "apply": "The draft is in force, or will be on its day. The people concerned follow within minutes.",
@@ -38,52 +38,52 @@ DONE: Final = {
 }
 
 
-async def overview(visit: Visit) -> Response:
+async def overview(context: PageRequest) -> Response:
     """Show the active and scheduled mappings, the draft, unmapped items and the history."""
-    return await _overview(visit, done=DONE.get(visit.asked("done"), ""))
+    return await _render_overview(context, done=SUCCESS_MESSAGES.get(context.asked("done"), ""))
 
 
-async def _overview(visit: Visit, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for the template
-    shown = await fetch_json(visit, mappings.GET_MAPPINGS.at(visit.vpd))
-    missing, history, called = await asyncio.gather(
-        fetch_optional_json(visit, mappings.LIST_UNMAPPED.at(visit.vpd)),
-        fetch_optional_json(visit, mappings.LIST_HISTORY.at(visit.vpd)),
-        names(visit),
+async def _render_overview(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+    state = await fetch_json(context, mappings.GET_MAPPINGS.at(context.vpd))
+    missing, history, display_names = await asyncio.gather(
+        fetch_optional_json(context, mappings.LIST_UNMAPPED.at(context.vpd)),
+        fetch_optional_json(context, mappings.LIST_HISTORY.at(context.vpd)),
+        fetch_names(context),
     )
-    about = {"problem": None, "done": ""} | said
-    return visit.page(
+    variables = {"problem": None, "done": ""} | extra
+    return context.page(
         "mappings/versions.html",
         status,
-        trust=visit.trust,
-        shown=shown,
-        lines=rows_of(shown["in_force"]),
-        rest=as_yaml(rest_of(shown["in_force"])),
-        names=called,
-        fitting=sum(bool(one) for one in called.fits.values()),
-        missing=_missing(missing, shown),
-        most=SHOWN,
+        trust=context.trust,
+        shown=state,
+        lines=table_rows(state["in_force"]),
+        rest=mappings_to_yaml(without_mappings(state["in_force"])),
+        names=display_names,
+        fitting=sum(bool(item) for item in display_names.fits.values()),
+        missing=_unmapped_items(missing, state),
+        most=MAX_UNMAPPED_SHOWN,
         history=history,
-        **about,
+        **variables,
     )
 
 
-def _missing(missing: list[Json] | None, shown: Json) -> list[Json] | None:
+def _unmapped_items(missing: list[Json] | None, state: Json) -> list[Json] | None:
     """Return the unmapped items, marking those that the draft covers.
 
     The service still reports items for some minutes after a version is applied, so covered ones are filtered out.
     """
     if missing is None:
         return None
-    draft = from_json(shown["draft"]["content"] if shown["draft"] else {}).mappings
-    in_force = from_json(shown["in_force"]).mappings
+    draft = mappings_from_json(state["draft"]["content"] if state["draft"] else {}).mappings
+    in_force = mappings_from_json(state["in_force"]).mappings
     return [
-        one | {"drafted": any(_covers(row, one) for row in draft)}
-        for one in missing
-        if not any(_covers(row, one) for row in in_force)
+        item | {"drafted": any(_covers(row, item) for row in draft)}
+        for item in missing
+        if not any(_covers(row, item) for row in in_force)
     ]
 
 
-def _covers(row: Row, missing: Json) -> bool:
+def _covers(row: MappingRow, missing: Json) -> bool:
     """Whether a mapping covers all training of a kind, whenever it was."""
     if row.starts or row.until:
         return False
@@ -93,129 +93,129 @@ def _covers(row: Row, missing: Json) -> bool:
     return same and row.to_lms
 
 
-async def begin(visit: Visit) -> Response:
+async def start_draft(context: PageRequest) -> Response:
     """Start a draft from the active mappings. An existing draft is left unchanged."""
-    content, number = await current(visit)
-    why = why_of(visit)
+    content, number = await fetch_current(context)
+    why = form_reason(context)
     if not number and not why:
-        return await _overview(visit, 422, problem=("begin-why", SAY_WHY))
+        return await _render_overview(context, 422, problem=("begin-why", REASON_REQUIRED_MESSAGE))
     try:
         if not number:
-            await keep(visit, content, why)
+            await save_draft(context, content, why)
     except RefusedError as error:
-        return await _overview(visit, 409, problem=("begin-why", error.sentence))
-    return RedirectResponse(visit.path("mappings", "draft"), 303)
+        return await _render_overview(context, 409, problem=("begin-why", error.sentence))
+    return RedirectResponse(context.path("mappings", "draft"), 303)
 
 
-async def draft(visit: Visit) -> Response:
+async def draft(context: PageRequest) -> Response:
     """Show the draft, its validation errors and the available actions."""
-    return await _draft(visit, done=DONE.get(visit.asked("done"), ""))
+    return await _render_draft(context, done=SUCCESS_MESSAGES.get(context.asked("done"), ""))
 
 
-async def _draft(visit: Visit, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for the template
-    shown = await fetch_json(visit, mappings.GET_MAPPINGS.at(visit.vpd))
-    if shown["draft"] is None:
+async def _render_draft(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+    state = await fetch_json(context, mappings.GET_MAPPINGS.at(context.vpd))
+    if state["draft"] is None:
         raise PageError(404, "There is no draft of the mappings. It may have been applied or thrown away.")
-    content = shown["draft"]["content"]
-    check, called = await asyncio.gather(fetch_optional_json(visit, mappings.CHECK_DRAFT.at(visit.vpd)), names(visit))
-    about = {"problem": None, "done": ""} | said
-    return visit.page(
+    content = state["draft"]["content"]
+    check, display_names = await asyncio.gather(fetch_optional_json(context, mappings.CHECK_DRAFT.at(context.vpd)), fetch_names(context))
+    variables = {"problem": None, "done": ""} | extra
+    return context.page(
         "mappings/draft.html",
         status,
-        trust=visit.trust,
-        draft=shown["draft"],
-        lines=rows_of(content),
-        rest=as_yaml(rest_of(content)),
-        names=called,
+        trust=context.trust,
+        draft=state["draft"],
+        lines=table_rows(content),
+        rest=mappings_to_yaml(without_mappings(content)),
+        names=display_names,
         check=check,
-        seen=seal(content),
-        today=visit.site.clock.today().strftime("%d/%m/%Y"),
-        **about,
+        seen=content_hash(content),
+        today=context.site.clock.today().strftime("%d/%m/%Y"),
+        **variables,
     )
 
 
-async def preview(visit: Visit) -> Response:
+async def preview(context: PageRequest) -> Response:
     """Show whom applying the draft would change, and how."""
     try:
-        found = await fetch_json(visit, mappings.PREVIEW_DRAFT.at(visit.vpd), limit=SAMPLE)
+        result = await fetch_json(context, mappings.PREVIEW_DRAFT.at(context.vpd), limit=PREVIEW_SAMPLE_SIZE)
     except RefusedError as error:
         raise PageError(404, error.sentence) from None
-    (content, _), check, called = await asyncio.gather(
-        current(visit), fetch_optional_json(visit, mappings.CHECK_DRAFT.at(visit.vpd)), names(visit)
+    (content, _), check, display_names = await asyncio.gather(
+        fetch_current(context), fetch_optional_json(context, mappings.CHECK_DRAFT.at(context.vpd)), fetch_names(context)
     )
-    return visit.page(
+    return context.page(
         "mappings/preview.html",
-        trust=visit.trust,
-        found=found,
-        effect=sentence(found["people"]),
-        names=called,
+        trust=context.trust,
+        found=result,
+        effect=describe_effects(result["people"]),
+        names=display_names,
         check=check,
-        seen=seal(content),
-        today=visit.site.clock.today().strftime("%d/%m/%Y"),
+        seen=content_hash(content),
+        today=context.site.clock.today().strftime("%d/%m/%Y"),
     )
 
 
-async def version(visit: Visit) -> Response:
+async def show_version(context: PageRequest) -> Response:
     """Show one version."""
-    number = str(visit.request.path_params["version"])
+    number = str(context.request.path_params["version"])
     try:
-        content = await fetch_json(visit, mappings.GET_VERSION.at(visit.vpd, number))
+        content = await fetch_json(context, mappings.GET_VERSION.at(context.vpd, number))
     except RefusedError as error:
         raise PageError(404, error.sentence) from None
-    rest = as_yaml(rest_of(content))
-    about: Json = {"version": number, "lines": rows_of(content), "rest": rest, "names": await names(visit)}
-    return visit.page("mappings/version.html", trust=visit.trust, **about)
+    rest = mappings_to_yaml(without_mappings(content))
+    variables: Json = {"version": number, "lines": table_rows(content), "rest": rest, "names": await fetch_names(context)}
+    return context.page("mappings/version.html", trust=context.trust, **variables)
 
 
-async def download(visit: Visit) -> Response:
+async def download(context: PageRequest) -> Response:
     """Download a version as YAML; by default the draft, or else the active mappings."""
-    number = visit.asked("version")
+    number = context.asked("version")
     try:
         if number:
-            content = await fetch_json(visit, mappings.GET_VERSION.at(visit.vpd, number))
+            content = await fetch_json(context, mappings.GET_VERSION.at(context.vpd, number))
         else:
-            content = (await current(visit))[0]
+            content = (await fetch_current(context))[0]
     except RefusedError as error:
         raise PageError(404, error.sentence) from None
-    name = f"mappings-{visit.vpd}{f'-{number}' if number.isdecimal() else ''}.yaml"
+    name = f"mappings-{context.vpd}{f'-{number}' if number.isdecimal() else ''}.yaml"
     headers = {"Content-Disposition": f'attachment; filename="{name}"'}
-    return Response(as_yaml(from_json(content)), media_type="application/yaml", headers=headers)
+    return Response(mappings_to_yaml(mappings_from_json(content)), media_type="application/yaml", headers=headers)
 
 
-async def apply(visit: Visit) -> Response:
+async def apply(context: PageRequest) -> Response:
     """Activate the draft today or on a later date, only if it is unchanged since the user saw it."""
-    why, said = why_of(visit), told(visit, "day", 20)
-    day = typed_day(said)
-    if said and day is None:
-        return await _draft(visit, 422, problem=("apply-day", f"{SAY_DAY}, or leave it empty"))
+    why, day_text = form_reason(context), form_field(context, "day", 20)
+    day = parse_form_date(day_text)
+    if day_text and day is None:
+        return await _render_draft(context, 422, problem=("apply-day", f"{DATE_FORMAT_MESSAGE}, or leave it empty"))
     if not why:
-        return await _draft(visit, 422, problem=("apply-why", SAY_WHY))
-    content, number = await current(visit)
-    if not number or seal(content) != told(visit, "seen"):
-        return await _draft(visit, 409, problem=("apply-why", CHANGED))
-    return await _do(
-        visit, "apply", {"why": why, "day": day.isoformat() if day else None}, f"version {number}", _draft, "apply-why"
+        return await _render_draft(context, 422, problem=("apply-why", REASON_REQUIRED_MESSAGE))
+    content, number = await fetch_current(context)
+    if not number or content_hash(content) != form_field(context, "seen"):
+        return await _render_draft(context, 409, problem=("apply-why", CONFLICT_MESSAGE))
+    return await _run_action(
+        context, "apply", {"why": why, "day": day.isoformat() if day else None}, f"version {number}", _render_draft, "apply-why"
     )
 
 
-async def discard(visit: Visit) -> Response:
+async def discard(context: PageRequest) -> Response:
     """Discard the draft."""
-    why = why_of(visit)
+    why = form_reason(context)
     if not why:
-        return await _draft(visit, 422, problem=("discard-why", SAY_WHY))
-    return await _do(visit, "discard", {"why": why}, "draft", _draft, "discard-why")
+        return await _render_draft(context, 422, problem=("discard-why", REASON_REQUIRED_MESSAGE))
+    return await _run_action(context, "discard", {"why": why}, "draft", _render_draft, "discard-why")
 
 
-async def undo(visit: Visit) -> Response:
+async def undo(context: PageRequest) -> Response:
     """Roll back to the previous version or cancel a scheduled one, only from the version the user saw."""
-    why, seen = why_of(visit), told(visit, "seen", 20)
+    why, seen = form_reason(context), form_field(context, "seen", 20)
     if not why:
-        return await _overview(visit, 422, problem=("undo-why", SAY_WHY))
-    shown = await fetch_json(visit, mappings.GET_MAPPINGS.at(visit.vpd))
-    stands = str((shown["later"] or shown)["version"])
-    if stands != seen:
-        return await _overview(visit, 409, problem=("undo-why", "Another version is in force by now. Look again"))
-    return await _do(visit, "undo", {"why": why}, f"version {stands}", _overview, "undo-why")
+        return await _render_overview(context, 422, problem=("undo-why", REASON_REQUIRED_MESSAGE))
+    state = await fetch_json(context, mappings.GET_MAPPINGS.at(context.vpd))
+    latest_version = str((state["later"] or state)["version"])
+    if latest_version != seen:
+        return await _render_overview(context, 409, problem=("undo-why", "Another version is in force by now. Look again"))
+    return await _run_action(context, "undo", {"why": why}, f"version {latest_version}", _render_overview, "undo-why")
 
 
 _ACTIONS: Final[dict[str, AnyOperation]] = {
@@ -225,40 +225,40 @@ _ACTIONS: Final[dict[str, AnyOperation]] = {
 }
 
 
-async def _do(visit: Visit, action: str, said: Json, subject: str, page: Any, place: str) -> Response:  # noqa: ANN401 - a page
-    operation = audit_as(_ACTIONS[action].at(visit.vpd), f"mappings: {action}", subject)
+async def _run_action(context: PageRequest, action: str, fields: Json, subject: str, page: Any, field_id: str) -> Response:  # noqa: ANN401 - a page
+    operation = audit_as(_ACTIONS[action].at(context.vpd), f"mappings: {action}", subject)
     try:
-        await act(visit, operation, who=visit.caller.who, **said)
+        await call_action(context, operation, who=context.caller.who, **fields)
     except RefusedError as error:
-        return await _again(visit, page, (place, error.sentence))
-    return RedirectResponse(visit.path("mappings", done=action), 303)
+        return await _render_error(context, page, (field_id, error.sentence))
+    return RedirectResponse(context.path("mappings", done=action), 303)
 
 
-async def _again(visit: Visit, page: Any, problem: tuple[str, str]) -> Response:  # noqa: ANN401 - a page
-    answer: Response = await page(visit, 409, problem=problem)
-    return answer
+async def _render_error(context: PageRequest, page: Any, problem: tuple[str, str]) -> Response:  # noqa: ANN401 - a page
+    response: Response = await page(context, 409, problem=problem)
+    return response
 
 
-_HERE: Final = "/trusts/{vpd}/mappings"
-_LINE: Final = f"{_HERE}/draft/lines/{{line}}"
+_BASE_PATH: Final = "/trusts/{vpd}/mappings"
+_LINE: Final = f"{_BASE_PATH}/draft/lines/{{line}}"
 PAGES: Final[dict[tuple[str, str], Page]] = {
-    ("GET", _HERE): overview,
-    ("GET", f"{_HERE}/draft"): draft,
-    ("POST", f"{_HERE}/draft"): begin,
-    ("GET", _LINE): mapping_edit.line,
+    ("GET", _BASE_PATH): overview,
+    ("GET", f"{_BASE_PATH}/draft"): draft,
+    ("POST", f"{_BASE_PATH}/draft"): start_draft,
+    ("GET", _LINE): mapping_edit.show_line,
     ("POST", _LINE): mapping_edit.save,
     ("POST", f"{_LINE}/remove"): mapping_edit.remove,
-    ("GET", f"{_HERE}/proposal"): proposal.show,
-    ("POST", f"{_HERE}/proposal"): proposal.take,
-    ("GET", f"{_HERE}/spreadsheet"): spreadsheet.show,
-    ("POST", f"{_HERE}/spreadsheet"): spreadsheet.take,
-    ("GET", f"{_HERE}/spreadsheet/download"): spreadsheet.download,
-    ("GET", f"{_HERE}/yaml"): mapping_edit.written,
-    ("POST", f"{_HERE}/yaml"): mapping_edit.write,
-    ("GET", f"{_HERE}/download"): download,
-    ("GET", f"{_HERE}/preview"): preview,
-    ("GET", f"{_HERE}/versions/{{version}}"): version,
-    ("POST", f"{_HERE}/apply"): apply,
-    ("POST", f"{_HERE}/discard"): discard,
-    ("POST", f"{_HERE}/undo"): undo,
+    ("GET", f"{_BASE_PATH}/proposal"): proposal.show,
+    ("POST", f"{_BASE_PATH}/proposal"): proposal.accept,
+    ("GET", f"{_BASE_PATH}/spreadsheet"): spreadsheet.show,
+    ("POST", f"{_BASE_PATH}/spreadsheet"): spreadsheet.upload,
+    ("GET", f"{_BASE_PATH}/spreadsheet/download"): spreadsheet.download,
+    ("GET", f"{_BASE_PATH}/yaml"): mapping_edit.show_yaml,
+    ("POST", f"{_BASE_PATH}/yaml"): mapping_edit.save_yaml,
+    ("GET", f"{_BASE_PATH}/download"): download,
+    ("GET", f"{_BASE_PATH}/preview"): preview,
+    ("GET", f"{_BASE_PATH}/versions/{{version}}"): show_version,
+    ("POST", f"{_BASE_PATH}/apply"): apply,
+    ("POST", f"{_BASE_PATH}/discard"): discard,
+    ("POST", f"{_BASE_PATH}/undo"): undo,
 }

@@ -11,39 +11,39 @@ from starlette.responses import RedirectResponse, Response
 from services.console.dead_letters import grouping
 from services.console.needs import past
 from services.console.needs.asking import PAGES as SEEN_TO
-from services.console.needs.asking import rank
+from services.console.needs.asking import rank_issue
 from services.console.needs.past import Night
 from services.console.web.access.rights import Right
 from services.console.web.doing import (
     fetch_optional_json,
 )
-from services.console.web.night import Said, came_on, night, place_of, worst
-from services.console.web.site import PageError, Visit
-from shared.attention.matters import URGENT, Matter
+from services.console.web.night import NightData, received_date, summarise_night, file_cursor, worst_state
+from services.console.web.site import PageError, PageRequest
+from shared.attention.matters import URGENT_KINDS, Issue
 from shared.config import TrustConfig
 from shared.contracts import accounts, confirmations, ingest
 from shared.network.service_client import ServiceError
 
-PAGE: Final = 200
+PAGE_SIZE: Final = 200
 """Files fetched per request, which is weeks of files for most trusts."""
-MOST: Final = 1000
+MAX_FILES: Final = 1000
 """The limit on files in a nightly summary, excluding those an LMS sends by HTTP request."""
-DAYS: Final = timedelta(days=3)
+RECENT_PERIOD: Final = timedelta(days=3)
 """Files received longer than this before the newest are omitted, unless they are unfinished."""
 
 
 @dataclass(frozen=True, slots=True)
-class Line:
+class TrustRow:
     """One trust's row on the home page."""
 
     trust: TrustConfig
-    matters: Sequence[Matter]
+    matters: Sequence[Issue]
     nights: Sequence[Night]
 
     @property
     def state(self) -> str:
         """``act`` for an urgent issue, ``see`` for any other issue, ``good`` for none."""
-        return "good" if not self.matters else "act" if self.matters[0].what in URGENT else "see"
+        return "good" if not self.matters else "act" if self.matters[0].what in URGENT_KINDS else "see"
 
     @property
     def page(self) -> str:
@@ -51,70 +51,70 @@ class Line:
         return SEEN_TO.get(self.matters[0].what, "tonight") if self.matters else "tonight"
 
 
-async def home(visit: Visit) -> Response:
+async def home(context: PageRequest) -> Response:
     """List the user's trusts, most severe issues first. Redirect if there is only one."""
-    trusts = [trust for trust in visit.site.config.trusts if visit.caller.may(trust.vpd, Right.SEE)]
+    trusts = [trust for trust in context.site.config.trusts if context.caller.may(trust.vpd, Right.SEE)]
     if len(trusts) == 1:
         return RedirectResponse(f"/trusts/{trusts[0].vpd}/tonight", 303)
-    now = visit.site.clock.now()
-    needs, nights = await asyncio.gather(visit.site.needs(trusts), _read_nights(visit, trusts))
+    now = context.site.clock.now()
+    needs, nights = await asyncio.gather(context.site.fetch_issues(trusts), _read_nights(context, trusts))
     lines = [
-        Line(trust, [one for one in needs.of(trust.vpd) if not one.passes(now)], nights[trust.vpd]) for trust in trusts
+        TrustRow(trust, [issue for issue in needs.of(trust.vpd) if not issue.is_transient(now)], nights[trust.vpd]) for trust in trusts
     ]
-    lines.sort(key=lambda line: (not line.matters, rank(line.matters[0]) if line.matters else (), -len(line.matters)))
-    return visit.page("home.html", lines=lines, unread=needs.unread, now=now, live=visit.asked("updates") != "off")
+    lines.sort(key=lambda line: (not line.matters, rank_issue(line.matters[0]) if line.matters else (), -len(line.matters)))
+    return context.page("home.html", lines=lines, unread=needs.unread, now=now, live=context.asked("updates") != "off")
 
 
-async def switch(visit: Visit) -> Response:
+async def switch(context: PageRequest) -> Response:
     """Redirect to another trust's nightly summary."""
-    vpd = visit.asked("trust")
-    if vpd not in visit.caller.trusts:
+    vpd = context.asked("trust")
+    if vpd not in context.caller.trusts:
         raise PageError(404, "There is no such trust, or you have no role at it.")
     return RedirectResponse(f"/trusts/{vpd}/tonight", 303)
 
 
-async def tonight(visit: Visit) -> Response:
+async def tonight(context: PageRequest) -> Response:
     """Show a trust's nightly summary. ``updates=off`` disables automatic refresh."""
-    said, nights = await asyncio.gather(_said(visit), _read_nights(visit, [visit.trust]))
-    parts = night(said)
-    return visit.page(
+    data, nights = await asyncio.gather(_fetch_night_data(context), _read_nights(context, [context.trust]))
+    parts = summarise_night(data)
+    return context.page(
         "tonight.html",
-        trust=visit.trust,
+        trust=context.trust,
         parts=parts,
-        state=worst(parts),
-        matters=[one for one in said.matters if not one.passes(said.now)],
-        acknowledged=said.acknowledged,
+        state=worst_state(parts),
+        matters=[issue for issue in data.matters if not issue.is_transient(data.now)],
+        acknowledged=data.acknowledged,
         seen_to=SEEN_TO,
-        nights=nights[visit.vpd],
-        live=visit.asked("updates") != "off",
-        now=said.now,
+        nights=nights[context.vpd],
+        live=context.asked("updates") != "off",
+        now=data.now,
     )
 
 
-async def _read_nights(visit: Visit, trusts: Sequence[TrustConfig]) -> dict[str, list[Night]]:
+async def _read_nights(context: PageRequest, trusts: Sequence[TrustConfig]) -> dict[str, list[Night]]:
     vpds = [trust.vpd for trust in trusts]
-    feed_days = await past.fetch_feed_days(visit.site.client, vpds)
-    async with visit.site.work.reading() as connection:
-        return await past.nights(connection, vpds, feed_days, visit.site.clock.now())
+    feed_days = await past.fetch_feed_days(context.site.client, vpds)
+    async with context.site.work.reading() as connection:
+        return await past.list_nights(connection, vpds, feed_days, context.site.clock.now())
 
 
-async def _said(visit: Visit) -> Said:
-    since = visit.site.clock.today() - timedelta(days=7)
+async def _fetch_night_data(context: PageRequest) -> NightData:
+    since = context.site.clock.today() - timedelta(days=7)
     needs, files, nights, refused, guards, matches, site = await asyncio.gather(
-        visit.site.needs([visit.trust]),
-        _files(visit),
-        fetch_optional_json(visit, confirmations.LIST_NIGHTS.at(visit.vpd), since=since),
-        fetch_optional_json(visit, confirmations.LIST_REFUSALS.at(visit.vpd)),
-        fetch_optional_json(visit, accounts.LIST_GUARD_DAYS.at(visit.vpd)),
-        fetch_optional_json(visit, accounts.LIST_MATCHES.at(visit.vpd)),
-        fetch_optional_json(visit, accounts.GET_LMS_STATUS.at(visit.vpd)),
+        context.site.fetch_issues([context.trust]),
+        _fetch_files(context),
+        fetch_optional_json(context, confirmations.LIST_NIGHTS.at(context.vpd), since=since),
+        fetch_optional_json(context, confirmations.LIST_REFUSALS.at(context.vpd)),
+        fetch_optional_json(context, accounts.LIST_GUARD_DAYS.at(context.vpd)),
+        fetch_optional_json(context, accounts.LIST_MATCHES.at(context.vpd)),
+        fetch_optional_json(context, accounts.GET_LMS_STATUS.at(context.vpd)),
     )
-    async with visit.site.reader.trust(visit.vpd) as connection:
-        letters, uncounted = await grouping.by_code(connection, visit.vpd)
-    return Said(
-        now=visit.site.clock.now(),
-        matters=needs.of(visit.vpd),
-        acknowledged=needs.acknowledged_in(visit.vpd),
+    async with context.site.reader.trust(context.vpd) as connection:
+        letters, uncounted = await grouping.count_open_by_code(connection, context.vpd)
+    return NightData(
+        now=context.site.clock.now(),
+        matters=needs.of(context.vpd),
+        acknowledged=needs.acknowledged_in(context.vpd),
         unread=needs.unread,
         files=files,
         nights=nights,
@@ -124,28 +124,28 @@ async def _said(visit: Visit) -> Said:
         site=site,
         letters=letters,
         uncounted=uncounted,
-        settings=visit.settings_faults,
+        settings=context.settings_faults,
     )
 
 
-async def _files(visit: Visit) -> list[dict[str, Any]] | None:
+async def _fetch_files(context: PageRequest) -> list[dict[str, Any]] | None:
     """Return the most recent files and any unfinished ones; None if ``ingest`` is unavailable."""
     try:
-        found = await _newest(visit)
-        open_ = await visit.site.client.call(ingest.LIST_FILES.at(visit.vpd), unsettled=True, limit=MOST)
+        files = await _fetch_recent_files(context)
+        unfinished = await context.site.client.call(ingest.LIST_FILES.at(context.vpd), unsettled=True, limit=MAX_FILES)
     except ServiceError:
         return None
-    kept = {(one["name"], one["sha256"]): one for one in (*(file.to_json() for file in open_), *found)}
-    return list(kept.values())
+    unique = {(entry["name"], entry["sha256"]): entry for entry in (*(file.to_json() for file in unfinished), *files)}
+    return list(unique.values())
 
 
-async def _newest(visit: Visit) -> list[dict[str, Any]]:
-    found: list[dict[str, Any]] = []
-    while len(found) < MOST:
-        after = place_of(found[-1]) if found else ""
-        page = await visit.site.client.call(ingest.LIST_FILES.at(visit.vpd), limit=PAGE, after=after, requests=False)
+async def _fetch_recent_files(context: PageRequest) -> list[dict[str, Any]]:
+    files: list[dict[str, Any]] = []
+    while len(files) < MAX_FILES:
+        after = file_cursor(files[-1]) if files else ""
+        page = await context.site.client.call(ingest.LIST_FILES.at(context.vpd), limit=PAGE_SIZE, after=after, requests=False)
         more = [file.to_json() for file in page]
-        found += more
-        if len(more) < PAGE or came_on(more[-1]) < came_on(found[0]) - DAYS:
+        files += more
+        if len(more) < PAGE_SIZE or received_date(more[-1]) < received_date(files[0]) - RECENT_PERIOD:
             break
-    return found
+    return files

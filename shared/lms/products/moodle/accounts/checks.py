@@ -11,10 +11,10 @@ from zoneinfo import ZoneInfo
 
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.finding import Finding
-from shared.lms.products.moodle.accounts.rows import Row
+from shared.lms.products.moodle.accounts.rows import MoodleUser
 from shared.lms.products.moodle.accounts.search import MoodleSearch
 from shared.lms.web_services import errors as moodle_errors
-from shared.lms.web_services.client import MoodleCall
+from shared.lms.web_services.client import MoodleClient
 
 FUNCTIONS: Final = (
     "core_user_create_users",
@@ -24,7 +24,7 @@ FUNCTIONS: Final = (
     "core_webservice_get_site_info",
 )
 
-_NOBODY: Final = (
+_WRITE_PROBES: Final = (
     ("core_user_update_users", "update-right-missing", "moodle/user:update", (("users[0][id]", "0"),)),
     (
         "core_user_create_users",
@@ -41,10 +41,10 @@ _NOBODY: Final = (
 )
 """Write calls that cannot succeed: an id that does not exist, and a user without a name or e-mail address."""
 
-_MOMENTS: Final = tuple(datetime(year, month, 1, tzinfo=UTC) for year in range(1970, 2038) for month in range(1, 13))
+_SAMPLE_TIMES: Final = tuple(datetime(year, month, 1, tzinfo=UTC) for year in range(1970, 2038) for month in range(1, 13))
 
 
-async def findings(call: MoodleCall, search: MoodleSearch, more: Sequence[str] = ()) -> list[Finding]:
+async def check_site(call: MoodleClient, search: MoodleSearch, extra_functions: Sequence[str] = ()) -> list[Finding]:
     """Return the problems to fix on the site, which must also offer ``extra_functions``.
 
     Raises LmsUnavailableError and LmsBusyError.
@@ -56,39 +56,39 @@ async def findings(call: MoodleCall, search: MoodleSearch, more: Sequence[str] =
         raise LmsUnavailableError("Moodle did not answer")
     if reply.verdict != "done" or not isinstance(reply.value, dict):
         return [moodle_errors.NOT_MOODLE]
-    search.know_own(reply.value)
-    missing = _missing_functions(reply.value, (*FUNCTIONS, *more))
+    search.load_site_info(reply.value)
+    missing = _missing_functions(reply.value, (*FUNCTIONS, *extra_functions))
     if missing:
         return [Finding("functions-missing", f"Add to the external service in Moodle: {', '.join(missing)}.")]
-    found = _of_the_account(reply.value)
+    problems = _check_service_account(reply.value)
     try:
-        found += await _zone(search) + await _canary(search)
+        problems += await _check_time_zone(search) + await _check_canary(search)
     except LmsMisconfiguredError as error:
-        found.append(Finding("look-up-refused", error.sentence))
-    return found + await _writing(call)
+        problems.append(Finding("look-up-refused", error.sentence))
+    return problems + await _check_write_permissions(call)
 
 
 def _missing_functions(info: dict[str, Any], needed: Sequence[str]) -> list[str]:
-    offered = {one.get("name") for one in info.get("functions", ()) if isinstance(one, dict)}
+    offered = {item.get("name") for item in info.get("functions", ()) if isinstance(item, dict)}
     return [name for name in needed if name not in offered]
 
 
-def _of_the_account(info: dict[str, Any]) -> list[Finding]:
+def _check_service_account(info: dict[str, Any]) -> list[Finding]:
     if not info.get("userissiteadmin"):
         return []
-    sentence = (
+    message = (
         "The token belongs to a site administrator, who could change other administrators; use a service account."
     )
-    return [Finding("service-account-admin", sentence)]
+    return [Finding("service-account-admin", message)]
 
 
-async def _zone(search: MoodleSearch) -> list[Finding]:
+async def _check_time_zone(search: MoodleSearch) -> list[Finding]:
     """Dates we write become midnights in the zone of the service account; ``99`` is the site's own zone."""
-    own = str(await search.own_id())
-    rows = await search.by_field("id", [own])
+    own_id = str(await search.own_id())
+    rows = await search.by_field("id", [own_id])
     if not rows:
         return [Finding("view-rights-missing", "Moodle does not show the service account to itself.")]
-    if rows[0].timezone == "99" or _same(rows[0].timezone, search.zone):
+    if rows[0].timezone == "99" or _is_equivalent_zone(rows[0].timezone, search.zone):
         return []
     return [
         Finding(
@@ -99,59 +99,59 @@ async def _zone(search: MoodleSearch) -> list[Finding]:
     ]
 
 
-def _same(name: str, zone: ZoneInfo) -> bool:
+def _is_equivalent_zone(name: str, zone: ZoneInfo) -> bool:
     """Whether the named zone has the same UTC offsets as ``zone``."""
     try:
         other = ZoneInfo(name)
     except (KeyError, ValueError, OSError):
         return False
-    return all(moment.astimezone(other).utcoffset() == moment.astimezone(zone).utcoffset() for moment in _MOMENTS)
+    return all(timestamp.astimezone(other).utcoffset() == timestamp.astimezone(zone).utcoffset() for timestamp in _SAMPLE_TIMES)
 
 
-async def _canary(search: MoodleSearch) -> list[Finding]:
+async def _check_canary(search: MoodleSearch) -> list[Finding]:
     """Look up a known account with every search that we use. The token's own account is always visible."""
     if not search.known_user:
         return [Finding("canary-unset", "Set lms.moodle.known_user to the idnumber of an account that will stay.")]
     rows = await search.by_field("idnumber", [search.known_user])
     if not rows:
-        sentence = (
+        message = (
             "Moodle does not show the known account (lms.moodle.known_user): it is not there, or the service account "
             "lacks moodle/user:viewdetails and moodle/user:viewalldetails. Without them nobody seems to be there."
         )
-        return [Finding("canary-unseen", sentence)]
+        return [Finding("canary-unseen", message)]
     if rows[0].id == await search.own_id():
         return [Finding("canary-own", "lms.moodle.known_user is the service account itself; name another account.")]
     if len(rows) > 1:
         return [Finding("canary-ambiguous", "Several accounts have the idnumber of lms.moodle.known_user.")]
-    return _hidden(rows[0]) or await _searchable(search, rows[0])
+    return _check_hidden_fields(rows[0]) or await _check_searches(search, rows[0])
 
 
-def _hidden(row: Row) -> list[Finding]:
+def _check_hidden_fields(row: MoodleUser) -> list[Finding]:
     if not row.missing:
         return []
-    sentence = (
+    message = (
         f"Moodle hides {', '.join(row.missing)} of other accounts: the service account lacks moodle/site:viewfullnames "
         "or moodle/site:viewuseridentity, or 'email' is not among the site's user identity fields (showuseridentity)."
     )
-    return [Finding("view-rights-missing", sentence)]
+    return [Finding("view-rights-missing", message)]
 
 
-async def _searchable(search: MoodleSearch, row: Row) -> list[Finding]:
-    ways = {
+async def _check_searches(search: MoodleSearch, row: MoodleUser) -> list[Finding]:
+    searches = {
         "username": [*(await search.by_usernames([row.username])).values()],
         "email": await search.by_email(row.email),
         "lastname": await search.by_name("lastname", row.core["lastname"]),
     }
-    blind = sorted(name for name, rows in ways.items() if row.id not in {one.id for one in rows})
-    if not blind:
+    failed = sorted(name for name, rows in searches.items() if row.id not in {item.id for item in rows})
+    if not failed:
         return []
-    return [Finding("search-rights-missing", f"Moodle does not find the known account by its {', '.join(blind)}.")]
+    return [Finding("search-rights-missing", f"Moodle does not find the known account by its {', '.join(failed)}.")]
 
 
-async def _writing(call: MoodleCall) -> list[Finding]:
-    found = []
-    for function, code, capability, pairs in _NOBODY:
+async def _check_write_permissions(call: MoodleClient) -> list[Finding]:
+    problems = []
+    for function, code, capability, pairs in _WRITE_PROBES:
         reply = await call.exchange(function, pairs)
         if reply.finding is not None:
-            found.append(Finding(code, f"The service account lacks {capability}; allow it in the account's role."))
-    return found
+            problems.append(Finding(code, f"The service account lacks {capability}; allow it in the account's role."))
+    return problems

@@ -5,9 +5,9 @@ from collections.abc import AsyncIterator, Callable, Iterable
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 
-from shared.lms.products.moodle.accounts.rows import Row
+from shared.lms.products.moodle.accounts.rows import MoodleUser
 
-Test = Callable[[Row | None], bool]
+CommitCheck = Callable[[MoodleUser | None], bool]
 
 
 class KeyLocks:
@@ -22,13 +22,13 @@ class KeyLocks:
     @asynccontextmanager
     async def hold(self, keys: Iterable[str]) -> AsyncIterator[None]:
         """Hold the locks of all keys, acquired in sorted order to avoid deadlocks."""
-        async with AsyncExitStack() as held:
+        async with AsyncExitStack() as stack:
             for key in sorted(set(keys)):
-                await held.enter_async_context(self._one(key))
+                await stack.enter_async_context(self._hold_key(key))
             yield
 
     @asynccontextmanager
-    async def _one(self, key: str) -> AsyncIterator[None]:
+    async def _hold_key(self, key: str) -> AsyncIterator[None]:
         lock, users = self._locks.get(key, (asyncio.Lock(), 0))
         self._locks[key] = (lock, users + 1)
         try:
@@ -41,29 +41,29 @@ class KeyLocks:
 
 
 @dataclass(frozen=True, slots=True)
-class _Open:
+class _PendingWrite:
     until: float
-    seen: Test
+    is_committed: CommitCheck
 
 
-class Unsettled:
+class PendingWrites:
     """Write calls whose response was lost. They may still commit, so their accounts are left alone meanwhile."""
 
-    def __init__(self, settling: float, clock: Callable[[], float]) -> None:
-        self._settling = settling
+    def __init__(self, commit_delay_seconds: float, clock: Callable[[], float]) -> None:
+        self._commit_delay_seconds = commit_delay_seconds
         self._clock = clock
-        self._open: dict[str, _Open] = {}
+        self._pending: dict[str, _PendingWrite] = {}
 
-    def add(self, idnumber: str, seen: Test) -> None:
+    def add(self, idnumber: str, is_committed: CommitCheck) -> None:
         """Record a lost response. ``is_committed`` decides from the current account whether the call committed."""
-        self._open[idnumber] = _Open(self._clock() + self._settling, seen)
+        self._pending[idnumber] = _PendingWrite(self._clock() + self._commit_delay_seconds, is_committed)
 
-    def holds(self, idnumber: str, found: Row | None) -> bool:
+    def is_pending(self, idnumber: str, row: MoodleUser | None) -> bool:
         """Whether the write is still pending: not yet seen to have committed, and not timed out."""
-        one = self._open.get(idnumber)
-        if one is None:
+        write = self._pending.get(idnumber)
+        if write is None:
             return False
-        if one.seen(found) or self._clock() >= one.until:
-            del self._open[idnumber]
+        if write.is_committed(row) or self._clock() >= write.until:
+            del self._pending[idnumber]
             return False
         return True

@@ -7,16 +7,16 @@ from typing import Any, Final
 from zoneinfo import ZoneInfo
 
 from shared.errors import LmsUnavailableError
-from shared.lms.products.moodle.form import Entry
+from shared.lms.products.moodle.form import UserEntry
 from shared.lms.writer_port import Account, Candidate, ProfileField
 
-_CORE: Final = ("username", "firstname", "lastname", "email", "auth")
-_ZONES_APART: Final = timedelta(hours=26)
+_CORE_FIELDS: Final = ("username", "firstname", "lastname", "email", "auth")
+_MAX_ZONE_DIFFERENCE: Final = timedelta(hours=26)
 """No two time zones are further apart."""
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class MoodleUser:
     """An account. ``missing``: core fields Moodle did not show, because the token may not see them.
 
     ``days`` holds the moments of its date fields, ``fields`` all of its profile fields as text: a date is an ISO day
@@ -43,47 +43,47 @@ class Row:
         return self.core.get("email", "")
 
 
-def read_rows(value: object, zone: ZoneInfo) -> list[Row]:
+def parse_users(value: object, zone: ZoneInfo) -> list[MoodleUser]:
     """Parse the accounts in a response. Raises LmsUnavailableError if it has an unexpected shape."""
     if not isinstance(value, list):
         raise LmsUnavailableError("what answered a look-up is not Moodle: it sent no list")
     try:
-        return [_row(one, zone) for one in value]
+        return [_parse_user(user, zone) for user in value]
     except (KeyError, TypeError, ValueError, AttributeError, OverflowError) as error:
         raise LmsUnavailableError(f"Moodle sent an account of another shape ({type(error).__name__})") from None
 
 
-def _row(given: Mapping[str, Any], zone: ZoneInfo) -> Row:
+def _parse_user(payload: Mapping[str, Any], zone: ZoneInfo) -> MoodleUser:
     fields: dict[str, str] = {}
     days: dict[str, datetime] = {}
-    for one in given.get("customfields", ()):
-        name, value = one["shortname"], one["value"] or ""
-        if one["type"] == "datetime" and value in ("", "0"):
+    for profile_field in payload.get("customfields", ()):
+        name, value = profile_field["shortname"], profile_field["value"] or ""
+        if profile_field["type"] == "datetime" and value in ("", "0"):
             continue
-        if one["type"] == "datetime":
+        if profile_field["type"] == "datetime":
             days[name] = datetime.fromtimestamp(int(value), UTC).astimezone(zone)
-            value = _day_or_moment(days[name])
+            value = _format_date_or_time(days[name])
         fields[name] = value
-    return Row(
-        id=int(given["id"]),
-        idnumber=given.get("idnumber", ""),
-        core={name: given[name] for name in _CORE if name in given},
-        suspended=bool(given.get("suspended")),
-        timezone=given.get("timezone", "99"),
-        missing=tuple(name for name in _CORE if name not in given),
+    return MoodleUser(
+        id=int(payload["id"]),
+        idnumber=payload.get("idnumber", ""),
+        core={name: payload[name] for name in _CORE_FIELDS if name in payload},
+        suspended=bool(payload.get("suspended")),
+        timezone=payload.get("timezone", "99"),
+        missing=tuple(name for name in _CORE_FIELDS if name not in payload),
         fields=fields,
         days=days,
     )
 
 
-def _day_or_moment(moment: datetime) -> str:
-    midnight = moment.time() == time()
-    return moment.date().isoformat() if midnight else moment.replace(tzinfo=None).isoformat(timespec="seconds")
+def _format_date_or_time(timestamp: datetime) -> str:
+    midnight = timestamp.time() == time()
+    return timestamp.date().isoformat() if midnight else timestamp.replace(tzinfo=None).isoformat(timespec="seconds")
 
 
-def candidate(row: Row) -> Candidate:
+def to_candidate(row: MoodleUser) -> Candidate:
     """Convert a Moodle account to the port's ``Candidate``, with dates reduced to days."""
-    days = {name: moment.date().isoformat() for name, moment in row.days.items()}
+    days = {name: timestamp.date().isoformat() for name, timestamp in row.days.items()}
     return Candidate(
         lms_id=str(row.id),
         idnumber=row.idnumber,
@@ -97,7 +97,7 @@ def candidate(row: Row) -> Candidate:
     )
 
 
-def core_of(account: Account) -> dict[str, str]:
+def core_fields(account: Account) -> dict[str, str]:
     """Return the core fields that can be read back. Moodle never returns middle names."""
     return {
         "username": account.username,
@@ -108,28 +108,28 @@ def core_of(account: Account) -> dict[str, str]:
     }
 
 
-def sent(field: ProfileField) -> str:
+def wire_value(field: ProfileField) -> str:
     """Return the value a profile field is sent with: an empty checkbox is one that is not ticked."""
     return field.value or ("0" if field.kind == "checkbox" else "")
 
 
-def differences(row: Row, account: Account) -> Entry:
+def diff_account(row: MoodleUser, account: Account) -> UserEntry:
     """Return the changes that bring an account to the desired state, except suspension."""
-    values = {name: value for name, value in core_of(account).items() if row.core.get(name) != value}
-    custom = [(one.name, sent(one)) for one in account.fields if _held(row, one) != sent(one)]
-    return Entry({"id": str(row.id), **values}, custom)
+    values = {name: value for name, value in core_fields(account).items() if row.core.get(name) != value}
+    custom = [(profile_field.name, wire_value(profile_field)) for profile_field in account.fields if _stored_value(row, profile_field) != wire_value(profile_field)]
+    return UserEntry({"id": str(row.id), **values}, custom)
 
 
-def _held(row: Row, field: ProfileField) -> str:
+def _stored_value(row: MoodleUser, field: ProfileField) -> str:
     return row.fields.get(field.name, "0" if field.kind == "checkbox" else "")
 
 
-def in_another_zone(row: Row, account: Account, zone: ZoneInfo) -> bool:
+def has_time_zone_mismatch(row: MoodleUser, account: Account, zone: ZoneInfo) -> bool:
     """Whether a date we wrote was stored as midnight in another time zone, which would corrupt every date."""
-    for one in account.fields:
-        if one.kind == "date" and one.value and one.name in row.days:
-            wanted = datetime.combine(date.fromisoformat(one.value), time(), zone)
-            apart = abs(row.days[one.name].astimezone(UTC) - wanted.astimezone(UTC))
-            if timedelta() < apart <= _ZONES_APART:
+    for profile_field in account.fields:
+        if profile_field.kind == "date" and profile_field.value and profile_field.name in row.days:
+            expected = datetime.combine(date.fromisoformat(profile_field.value), time(), zone)
+            difference = abs(row.days[profile_field.name].astimezone(UTC) - expected.astimezone(UTC))
+            if timedelta() < difference <= _MAX_ZONE_DIFFERENCE:
                 return True
     return False

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 
-from shared.lms.account_limits import LENGTHS, PROTECTED, is_email
+from shared.lms.account_limits import MAX_FIELD_LENGTHS, PROTECTED_USERNAMES, is_email
 from shared.lms.writer_port import Account, ProfileField
 
 Menus = Mapping[str, Sequence[str]]
@@ -21,27 +21,27 @@ _ISO_DAY = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")
 _TAG = re.compile(r"<(?!\s)")
 
 
-def tidy(account: Account) -> Account:
+def normalise_account(account: Account) -> Account:
     """Normalise the account's values to NFC and strip them, because Moodle stores them as sent."""
     return replace(
         account,
-        idnumber=_tidy(account.idnumber),
-        username=_tidy(account.username),
-        first_name=_tidy(account.first_name),
-        last_name=_tidy(account.last_name),
-        middle_names=_tidy(account.middle_names),
-        email=_tidy(account.email),
-        fields=tuple(replace(one, value=_tidy(one.value)) if one.kind == "text" else one for one in account.fields),
+        idnumber=_normalise_text(account.idnumber),
+        username=_normalise_text(account.username),
+        first_name=_normalise_text(account.first_name),
+        last_name=_normalise_text(account.last_name),
+        middle_names=_normalise_text(account.middle_names),
+        email=_normalise_text(account.email),
+        fields=tuple(replace(profile_field, value=_normalise_text(profile_field.value)) if profile_field.kind == "text" else profile_field for profile_field in account.fields),
     )
 
 
-def _tidy(text: str) -> str:
+def _normalise_text(text: str) -> str:
     return unicodedata.normalize("NFC", text).strip()
 
 
-def readable(text: str) -> bool:
+def is_sendable(text: str) -> bool:
     """Whether a text can be sent at all: a NUL or half of a surrogate pair refuses the whole call."""
-    return not any(sign == "\0" or "\ud800" <= sign <= "\udfff" for sign in text)
+    return not any(character == "\0" or "\ud800" <= character <= "\udfff" for character in text)
 
 
 def is_username(text: str) -> bool:
@@ -49,45 +49,45 @@ def is_username(text: str) -> bool:
     return _USERNAME.fullmatch(text) is not None
 
 
-def fault(account: Account, menus: Menus) -> str:
+def validate_account(account: Account, menus: Menus) -> str:
     """Return the code of the first rule that a normalised account breaks, or an empty string.
 
     ``menus`` gives each menu field's options: any other value erases the stored one.
     """
-    if len({one.name for one in account.fields}) < len(account.fields):
+    if len({profile_field.name for profile_field in account.fields}) < len(account.fields):
         return "field-twice"
-    return _core_fault(account) or next((code for one in account.fields if (code := _field_fault(one, menus))), "")
+    return _validate_core_fields(account) or next((code for profile_field in account.fields if (code := _validate_field(profile_field, menus))), "")
 
 
-def _core_fault(account: Account) -> str:
+def _validate_core_fields(account: Account) -> str:
     names = (account.first_name, account.last_name, account.middle_names)
     rules = (
-        ("idnumber-invalid", account.idnumber and readable(account.idnumber)),
+        ("idnumber-invalid", account.idnumber and is_sendable(account.idnumber)),
         ("name-blank", account.first_name and account.last_name),
-        ("value-too-long", all(len(getattr(account, name)) <= most for name, most in LENGTHS.items())),
+        ("value-too-long", all(len(getattr(account, name)) <= limit for name, limit in MAX_FIELD_LENGTHS.items())),
         ("name-invalid", all(_is_name(name) for name in names)),
         ("username-invalid", is_username(account.username)),
-        ("protected-account", account.username not in PROTECTED),
+        ("protected-account", account.username not in PROTECTED_USERNAMES),
         ("email-invalid", is_email(account.email)),
         ("auth-invalid", not account.auth or _AUTH.fullmatch(account.auth)),
     )
-    return next((code for code, kept in rules if not kept), "")
+    return next((code for code, passed in rules if not passed), "")
 
 
 def _is_name(text: str) -> bool:
     """Moodle treats ``<`` as the start of a tag unless whitespace follows."""
-    return readable(text) and not _TAG.search(text) and not text.endswith("<")
+    return is_sendable(text) and not _TAG.search(text) and not text.endswith("<")
 
 
-def _field_fault(field: ProfileField, menus: Menus) -> str:
+def _validate_field(field: ProfileField, menus: Menus) -> str:
     rules = (
         ("field-name-invalid", _FIELD.fullmatch(field.name)),
-        ("value-invalid", readable(field.value)),
+        ("value-invalid", is_sendable(field.value)),
         ("menu-value-unknown", field.kind != "menu" or field.value in ("", *menus.get(field.name, ()))),
         ("checkbox-invalid", field.kind != "checkbox" or field.value in ("", "0", "1")),
         ("date-invalid", field.kind != "date" or not field.value or _is_day(field.value)),
     )
-    return next((code for code, kept in rules if not kept), "")
+    return next((code for code, passed in rules if not passed), "")
 
 
 def _is_day(text: str) -> bool:

@@ -13,13 +13,13 @@ from shared.lms.products.moodle.learning.notes import Note, Rating
 from shared.lms.products.moodle.plugin_client import MoodlePlugin
 from shared.lms.products.moodle.settings import MoodleSettings
 from shared.lms.products.moodle.write_calls import NOT_TRIED
-from shared.lms.writer_port import Answer
+from shared.lms.writer_port import OperationResult
 
-AT_ONCE: Final = 200
+MAX_RATINGS_PER_CALL: Final = 200
 """Ratings of one call: Moodle takes some hundredths of a second for each, and the call has to end in time."""
 
 
-class ManyRatings:
+class BulkRatingWriter:
     """Writes ratings on a site that has the plugin.
 
     ``commit_delay_seconds`` is how long a call may keep running after its response was lost. Methods raise
@@ -30,51 +30,51 @@ class ManyRatings:
         self,
         plugin: MoodlePlugin,
         settings: MoodleSettings,
-        settling: float,
+        commit_delay_seconds: float,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
         self._plugin = plugin
         self._settings = settings
-        self._settling = settling
+        self._commit_delay_seconds = commit_delay_seconds
         self._clock = clock
-        self._open_until = 0.0
-        self._turn = asyncio.Lock()
+        self._pending_until = 0.0
+        self._lock = asyncio.Lock()
 
-    async def rate(self, wanted: Sequence[Rating], absent: str) -> list[Answer]:
+    async def rate(self, ratings: Sequence[Rating], missing_code: str) -> list[OperationResult]:
         """Write the ratings that do not exist yet. ``missing_code`` is the error code for an unknown competency."""
-        answers: list[Answer] = []
-        for first in range(0, len(wanted), AT_ONCE):
-            some = wanted[first : first + AT_ONCE]
-            async with self._turn:  # no other rating may happen between reading the notes and writing
-                open_ = self._clock() < self._open_until
-                answers += [unknown(NOT_TRIED)] * len(some) if open_ else await self._some(some, absent)
-        return answers
+        results: list[OperationResult] = []
+        for first in range(0, len(ratings), MAX_RATINGS_PER_CALL):
+            batch = ratings[first : first + MAX_RATINGS_PER_CALL]
+            async with self._lock:  # no other rating may happen between reading the notes and writing
+                is_pending = self._clock() < self._pending_until
+                results += [unknown(NOT_TRIED)] * len(batch) if is_pending else await self._rate_batch(batch, missing_code)
+        return results
 
-    async def _some(self, wanted: Sequence[Rating], absent: str) -> list[Answer]:
-        asked = [{"user": one.idnumber, "competency": one.competency} for one in wanted]
-        found = await self._plugin.ask("ratings", asked, framework=self._settings.framework)
-        if found is None:
+    async def _rate_batch(self, ratings: Sequence[Rating], missing_code: str) -> list[OperationResult]:
+        queries = [{"user": rating.idnumber, "competency": rating.competency} for rating in ratings]
+        lookups = await self._plugin.request("ratings", queries, framework=self._settings.framework)
+        if lookups is None:
             raise LmsUnavailableError("Moodle's answer to a look at ratings did not arrive")
-        held: dict[tuple[int, int], list[Note]] = {}
-        answers: list[Answer] = []
+        notes_by_pair: dict[tuple[int, int], list[Note]] = {}
+        results: list[OperationResult] = []
         todo: dict[int, Json] = {}
-        for place, (one, row) in enumerate(zip(wanted, found, strict=True)):
+        for index, (rating, row) in enumerate(zip(ratings, lookups, strict=True)):
             grade = self._grade(row)
-            code = _refusal(row, absent) or ("" if grade else "scale-unfit")
-            answers.append(rejected(code) if code else APPLIED)
-            noted = held.setdefault((row["user"], row["competency"]), notes.read(row["notes"]))
-            if not code and not notes.is_told(one.note, noted):
-                noted.insert(0, one.note)
+            code = _rejection_code(row, missing_code) or ("" if grade else "scale-unfit")
+            results.append(rejected(code) if code else APPLIED)
+            existing_notes = notes_by_pair.setdefault((row["user"], row["competency"]), notes.parse_notes(row["notes"]))
+            if not code and not notes.is_recorded(rating.note, existing_notes):
+                existing_notes.insert(0, rating.note)
                 pair = {"user": row["user"], "competency": row["competency"]}
-                todo[place] = {**pair, "grade": grade, "note": notes.written(one.note)}
+                todo[index] = {**pair, "grade": grade, "note": notes.format_note(rating.note)}
         if todo:
-            made = await self._plugin.ask("rate", list(todo.values()))
-            if made is None:
-                self._open_until = self._clock() + self._settling
-            outcomes = [unknown()] * len(todo) if made is None else map(_outcome, made)
-            for place, outcome in zip(todo, outcomes, strict=True):
-                answers[place] = outcome
-        return answers
+            responses = await self._plugin.request("rate", list(todo.values()))
+            if responses is None:
+                self._pending_until = self._clock() + self._commit_delay_seconds
+            outcomes = [unknown()] * len(todo) if responses is None else map(_to_result, responses)
+            for index, outcome in zip(todo, outcomes, strict=True):
+                results[index] = outcome
+        return results
 
     def _grade(self, row: Json) -> int:
         """Return the grade that is set, else the highest proficient one; 0 when the scale does not have it."""
@@ -83,14 +83,14 @@ class ManyRatings:
         return grade if grade <= scale["values"] else 0
 
 
-def _refusal(row: Json, absent: str) -> str:
+def _rejection_code(row: Json, missing_code: str) -> str:
     """Return the code for why the row cannot be rated, or an empty string."""
     if row["user"] <= 0:
         return "idnumber-ambiguous" if row["user"] else "unknown-account"
     if row["suspended"]:
         return "account-suspended"
-    return "" if row["competency"] else absent
+    return "" if row["competency"] else missing_code
 
 
-def _outcome(done: object) -> Answer:
+def _to_result(done: object) -> OperationResult:
     return APPLIED if done is True else rejected("rating-refused")

@@ -6,11 +6,11 @@ from shared.errors import LmsMisconfiguredError
 from shared.lms.finding import Finding
 from shared.lms.products.moodle.accounts.search import MoodleSearch
 from shared.lms.products.moodle.learning import lookup as moodle_book
-from shared.lms.products.moodle.learning.lookup import Book
+from shared.lms.products.moodle.learning.lookup import CompetencyLookup
 from shared.lms.products.moodle.learning.ratings import GRADE, SUMMARY
 from shared.lms.products.moodle.settings import MoodleSettings
 from shared.lms.web_services import errors
-from shared.lms.web_services.client import MoodleCall, Reply
+from shared.lms.web_services.client import MoodleClient, Reply
 
 FUNCTIONS: Final = (*moodle_book.FUNCTIONS, GRADE, SUMMARY)
 
@@ -20,57 +20,57 @@ _NO_FRAMEWORK: Final = Finding(
     "framework-unknown", "There is no competency framework with the id of lms.moodle.framework."
 )
 _EMPTY: Final = Finding("framework-empty", "The competency framework of lms.moodle.framework has no competency yet.")
-_UNFIT: Final = Finding(
+_UNSUITABLE_SCALE: Final = Finding(
     "scale-unfit", "The scale has no value that is proficient, or not the one that lms.moodle.grade names."
 )
-_NO_PLACE: Final = Finding(
+_NO_EVIDENCE_COMPETENCY: Final = Finding(
     "evidence-competency-unknown",
     "No competency of the framework has the idnumber of lms.moodle.evidence_competency.",
 )
 
 
-async def findings(call: MoodleCall, search: MoodleSearch, settings: MoodleSettings) -> list[Finding]:
+async def check_framework(call: MoodleClient, search: MoodleSearch, settings: MoodleSettings) -> list[Finding]:
     """Return the problems to fix before rating. Raises LmsUnavailableError and LmsBusyError."""
     reply = await call.exchange("core_competency_read_competency_framework", [("id", str(settings.framework))])
-    refused = _of_the_framework(reply)
-    if refused:
-        return refused
+    problems = _framework_findings(reply)
+    if problems:
+        return problems
     try:
-        return await _of_competencies(call, search, settings)
+        return await _check_competencies(call, search, settings)
     except LmsMisconfiguredError as error:
         return [Finding("look-up-refused", error.sentence)]
 
 
-def _of_the_framework(reply: Reply) -> list[Finding]:
+def _framework_findings(reply: Reply) -> list[Finding]:
     if reply.verdict == "done":
         return []
     if reply.finding is None:
         return [_NO_FRAMEWORK]
-    own = {errors.BARRED["invalidrecord"]: _NO_FRAMEWORK, errors.BARRED["nopermissions"]: _NO_RIGHT}
-    return [own.get(reply.finding, reply.finding)]
+    overrides = {errors.FINDINGS_BY_CODE["invalidrecord"]: _NO_FRAMEWORK, errors.FINDINGS_BY_CODE["nopermissions"]: _NO_RIGHT}
+    return [overrides.get(reply.finding, reply.finding)]
 
 
-async def _of_competencies(call: MoodleCall, search: MoodleSearch, settings: MoodleSettings) -> list[Finding]:
-    book = Book(call, settings)
-    some = await book.any()
-    if some is None:
+async def _check_competencies(call: MoodleClient, search: MoodleSearch, settings: MoodleSettings) -> list[Finding]:
+    competencies = CompetencyLookup(call, settings)
+    sample = await competencies.find_any()
+    if sample is None:
         return [_EMPTY]
-    found = [] if some.grade else [_UNFIT]
+    problems = [] if sample.grade else [_UNSUITABLE_SCALE]
     if settings.evidence_competency:
-        place = await book.find(settings.evidence_competency)
-        if place is None:
-            found.append(_NO_PLACE)
-        elif not place.grade and some.grade:
-            found.append(_UNFIT)
-    return found + await _may_rate(call, search, some.id)
+        evidence_competency = await competencies.find(settings.evidence_competency)
+        if evidence_competency is None:
+            problems.append(_NO_EVIDENCE_COMPETENCY)
+        elif not evidence_competency.grade and sample.grade:
+            problems.append(_UNSUITABLE_SCALE)
+    return problems + await _check_rating_permission(call, search, sample.id)
 
 
-async def _may_rate(call: MoodleCall, search: MoodleSearch, competency: int) -> list[Finding]:
+async def _check_rating_permission(call: MoodleClient, search: MoodleSearch, competency: int) -> list[Finding]:
     """Read a rating summary of the canary account, which reports whether we may rate."""
     known = await search.by_field("idnumber", [search.known_user])
     if not known:
         return []  # reported by the account checks
     pairs = [("userid", str(known[0].id)), ("competencyid", str(competency))]
     reply = await call.exchange(SUMMARY, pairs)
-    may = reply.verdict == "done" and isinstance(reply.value, dict) and bool(reply.value.get("cangrade"))
-    return [] if may else [_NO_RIGHT]
+    can_rate = reply.verdict == "done" and isinstance(reply.value, dict) and bool(reply.value.get("cangrade"))
+    return [] if can_rate else [_NO_RIGHT]

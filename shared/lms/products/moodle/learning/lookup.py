@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from shared.errors import LmsUnavailableError
 from shared.lms.products.moodle.settings import MoodleSettings
-from shared.lms.web_services.client import MoodleCall
+from shared.lms.web_services.client import MoodleClient
 
 _FRAMEWORK: Final = "core_competency_read_competency_framework"
 _LIST: Final = "core_competency_list_competencies"
@@ -24,62 +24,62 @@ class Competency:
     grade: int
 
 
-class Book:
+class CompetencyLookup:
     """Looks competencies up in the trust's framework. Make one for each batch: scales and competencies change.
 
     Methods raise LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
     """
 
-    def __init__(self, call: MoodleCall, settings: MoodleSettings) -> None:
+    def __init__(self, call: MoodleClient, settings: MoodleSettings) -> None:
         self._call = call
         self._settings = settings
         self._framework: Mapping[str, Any] | None = None
         self._values: dict[int, set[int]] = {}
-        self._found: dict[str, Competency | None] = {}
+        self._cache: dict[str, Competency | None] = {}
 
     async def find(self, idnumber: str) -> Competency | None:
         """Return the competency with exactly this idnumber, letter by letter, or None."""
-        if idnumber not in self._found:
+        if idnumber not in self._cache:
             rows = await self._list("idnumber", idnumber) if idnumber else []
-            self._found[idnumber] = await self._competency(rows[0]) if len(rows) == 1 else None
-        return self._found[idnumber]
+            self._cache[idnumber] = await self._parse_competency(rows[0]) if len(rows) == 1 else None
+        return self._cache[idnumber]
 
-    async def any(self) -> Competency | None:
+    async def find_any(self) -> Competency | None:
         """Return some competency of the framework, or None when it has none."""
         rows = await self._list("", "")
-        return await self._competency(rows[0]) if rows else None
+        return await self._parse_competency(rows[0]) if rows else None
 
     async def _list(self, column: str, value: str) -> list[Mapping[str, Any]]:
         filters = [("competencyframeworkid", str(self._settings.framework))]
         filters += [(column, value)] if column else []
         pairs = [("limit", "2")]
-        for number, (name, wanted) in enumerate(filters):
-            pairs += [(f"filters[{number}][column]", name), (f"filters[{number}][value]", wanted)]
-        rows = await self._call.ask(_LIST, pairs)
+        for number, (name, filter_value) in enumerate(filters):
+            pairs += [(f"filters[{number}][column]", name), (f"filters[{number}][value]", filter_value)]
+        rows = await self._call.query(_LIST, pairs)
         if not isinstance(rows, list) or not all(isinstance(row, dict) for row in rows):
             raise LmsUnavailableError("what answered a look-up of competencies is not Moodle")
         return rows
 
-    async def _competency(self, row: Mapping[str, Any]) -> Competency:
+    async def _parse_competency(self, row: Mapping[str, Any]) -> Competency:
         """A competency without a scale of its own has its framework's."""
         if not row.get("scaleid"):
             if self._framework is None:
-                self._framework = await self._call.ask(_FRAMEWORK, [("id", str(self._settings.framework))])
-            scaled: object = self._framework
+                self._framework = await self._call.query(_FRAMEWORK, [("id", str(self._settings.framework))])
+            scale_owner: object = self._framework
         else:
-            scaled = row
+            scale_owner = row
         try:
-            return Competency(int(row["id"]), await self._grade(scaled))
+            return Competency(int(row["id"]), await self._grade(scale_owner))
         except (KeyError, TypeError, ValueError) as error:
             raise LmsUnavailableError(f"Moodle sent a competency of another shape ({type(error).__name__})") from None
 
-    async def _grade(self, scaled: Any) -> int:  # noqa: ANN401 - JSON; what it lacks is caught by the caller
+    async def _grade(self, scale_owner: Any) -> int:  # noqa: ANN401 - JSON; what it lacks is caught by the caller
         """Return the grade that is set, else the highest proficient one; 0 when the scale does not have it."""
-        scale = int(scaled["scaleid"])
+        scale = int(scale_owner["scaleid"])
         if scale not in self._values:
-            values = await self._call.ask(_VALUES, [("scaleid", str(scale))])
-            self._values[scale] = {int(one["id"]) for one in values}
-        config = json.loads(scaled["scaleconfiguration"])
-        proficient = [int(one["id"]) for one in config if int(one.get("proficient") or 0)]
-        wanted = self._settings.grade or max(proficient, default=0)
-        return wanted if wanted in self._values[scale] else 0
+            values = await self._call.query(_VALUES, [("scaleid", str(scale))])
+            self._values[scale] = {int(item["id"]) for item in values}
+        config = json.loads(scale_owner["scaleconfiguration"])
+        proficient = [int(item["id"]) for item in config if int(item.get("proficient") or 0)]
+        grade = self._settings.grade or max(proficient, default=0)
+        return grade if grade in self._values[scale] else 0

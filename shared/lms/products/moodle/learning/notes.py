@@ -34,48 +34,48 @@ class Rating:
     note: Note
 
 
-def of_certification(one: Certification) -> Note:
+def from_certification(item: Certification) -> Note:
     """Return a certification's note, keyed by person, certification and date."""
-    return Note(f"{one.idnumber}|{one.certification}|{one.completed_on}", one.completed_on, one.expires_on)
+    return Note(f"{item.idnumber}|{item.certification}|{item.completed_on}", item.completed_on, item.expires_on)
 
 
-def of_evidence(one: Evidence) -> Note:
+def from_evidence(item: Evidence) -> Note:
     """Return an evidence item's note, keyed by person and reference."""
-    return Note(f"{one.idnumber}|evidence|{one.reference}", one.completed_on, one.expires_on, one.reference, one.name)
+    return Note(f"{item.idnumber}|evidence|{item.reference}", item.completed_on, item.expires_on, item.reference, item.name)
 
 
-def written(note: Note) -> str:
+def format_note(note: Note) -> str:
     """Return the text of a note; a ``<`` would be taken for the beginning of a tag."""
-    said = {name: value for name, value in asdict(note).items() if value}
-    return json.dumps({**said, "source": SOURCE}).replace("<", "\\u003c")
+    payload = {name: value for name, value in asdict(note).items() if value}
+    return json.dumps({**payload, "source": SOURCE}).replace("<", "\\u003c")
 
 
-def read(texts: Iterable[str]) -> list[Note]:
+def parse_notes(texts: Iterable[str]) -> list[Note]:
     """Parse the bridge's notes, skipping those that people wrote."""
-    return [note for text in texts if (note := _read(text)) is not None]
+    return [note for text in texts if (note := _parse_note(text)) is not None]
 
 
-def _read(text: str) -> Note | None:
+def _parse_note(text: str) -> Note | None:
     try:
-        said = json.loads(text)
-        if said["source"] != SOURCE:
+        payload = json.loads(text)
+        if payload["source"] != SOURCE:
             return None
-        values = (said["key"], said["completed"], *(said.get(name, "") for name in ("expires", "reference", "name")))
+        values = (payload["key"], payload["completed"], *(payload.get(name, "") for name in ("expires", "reference", "name")))
     except (ValueError, KeyError, TypeError, AttributeError):
         return None
     return Note(*values) if all(isinstance(value, str) for value in values) else None
 
 
-def is_told(note: Note, held: Sequence[Note]) -> bool:
+def is_recorded(note: Note, existing: Sequence[Note]) -> bool:
     """Whether the existing notes, newest first, make this one unnecessary.
 
     A certification is written again if its expiry was corrected, but never once a later completion is recorded, which
     it would hide. Evidence is written once.
     """
     if note.reference:
-        return any(one.key == note.key for one in held)
-    certifications = [one for one in held if not one.reference]
-    if any(one.completed > note.completed for one in certifications):
+        return any(other.key == note.key for other in existing)
+    certifications = [other for other in existing if not other.reference]
+    if any(other.completed > note.completed for other in certifications):
         return True
-    same = [one for one in certifications if one.key == note.key]
+    same = [other for other in certifications if other.key == note.key]
     return bool(same) and same[0].expires == note.expires

@@ -13,19 +13,19 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Final
 
-from shared.lms.products.totara.rules import TOO_LONG, is_day, text_fault
+from shared.lms.products.totara.rules import TOO_LONG, is_iso_date, validate_text
 from shared.lms.products.totara.settings import CompletionUploadSettings
 from shared.lms.writer_port import Certification, Evidence
 
 COLUMNS: Final = ("username", "certificationshortname", "certificationidnumber", "completiondate", "duedate")
 """The form asks for exactly these."""
 
-EVIDENCE_MARK: Final = "ESR-"
+EVIDENCE_PREFIX: Final = "ESR-"
 """Before the reference of an evidence item: no certification's idnumber begins so, or evidence would certify."""
 
-_USERNAME: Final = 100
-_SHORTNAME: Final = 255
-_IDNUMBER: Final = 100
+_MAX_USERNAME_LENGTH: Final = 100
+_MAX_SHORTNAME_LENGTH: Final = 255
+_MAX_IDNUMBER_LENGTH: Final = 100
 _FIRST_YEAR: Final = 1970
 """Dates are kept as seconds since then, and nought is no date."""
 
@@ -50,7 +50,7 @@ class UploadRow:
 
 
 def completion_row(
-    one: Certification, username: str, today: date, settings: CompletionUploadSettings
+    completion: Certification, username: str, today: date, settings: CompletionUploadSettings
 ) -> UploadRow | str:
     """Return a completion's row, or the error code that prevents sending it.
 
@@ -58,50 +58,50 @@ def completion_row(
     exactly as stored in the LMS. Whether the date gives a valid certification period is not checked here:
     ``services/competency`` has already decided that.
     """
-    certification = one.certification.strip()
-    fault = (
-        _username_fault(username)
-        or _text_fault(certification, _IDNUMBER, "certification-missing")
-        or _day_fault(one.completed_on, today)
-        or ("due-date-invalid" if one.due_on and not _storable(one.due_on) else "")
+    certification = completion.certification.strip()
+    error = (
+        _username_error(username)
+        or _text_error(certification, _MAX_IDNUMBER_LENGTH, "certification-missing")
+        or _date_error(completion.completed_on, today)
+        or ("due-date-invalid" if completion.due_on and not _is_storable_date(completion.due_on) else "")
     )
     cells = (username, "", certification)
-    return fault or _row(cells, one.completed_on, one.due_on, f"{username}\x1f{certification}", settings)
+    return error or _build_row(cells, completion.completed_on, completion.due_on, f"{username}\x1f{certification}", settings)
 
 
-def evidence_row(one: Evidence, username: str, today: date, settings: CompletionUploadSettings) -> UploadRow | str:
+def evidence_row(evidence: Evidence, username: str, today: date, settings: CompletionUploadSettings) -> UploadRow | str:
     """Return an evidence item's row, or the error code that prevents sending it.
 
     It has a short name, which becomes the item's name, and an idnumber that no certification has. It is therefore
     always evidence, even if a certification has that short name. An idnumber used with two short names fails.
     """
-    idnumber = f"{EVIDENCE_MARK}{one.reference.strip()}"
-    name = one.name.strip()
-    fault = (
-        _username_fault(username)
-        or ("" if one.reference.strip() else "reference-missing")
-        or _text_fault(idnumber, _IDNUMBER, "reference-missing")
-        or _text_fault(name, _SHORTNAME, "name-blank")
-        or _day_fault(one.completed_on, today)
+    idnumber = f"{EVIDENCE_PREFIX}{evidence.reference.strip()}"
+    name = evidence.name.strip()
+    error = (
+        _username_error(username)
+        or ("" if evidence.reference.strip() else "reference-missing")
+        or _text_error(idnumber, _MAX_IDNUMBER_LENGTH, "reference-missing")
+        or _text_error(name, _MAX_SHORTNAME_LENGTH, "name-blank")
+        or _date_error(evidence.completed_on, today)
     )
-    digest = digest_of(one.idnumber, one.reference)
-    return fault or _row((username, name, idnumber), one.completed_on, "", idnumber, settings, digest)
+    digest = compute_digest(evidence.idnumber, evidence.reference)
+    return error or _build_row((username, name, idnumber), evidence.completed_on, "", idnumber, settings, digest)
 
 
-def choose(rows: Iterable[UploadRow], limit: int) -> list[UploadRow]:
+def select_rows(rows: Iterable[UploadRow], limit: int) -> list[UploadRow]:
     """Select the next file's rows: the oldest of each group, up to ``limit``.
 
     The oldest goes first because each later completion is calculated from the previous one's result.
     """
     oldest: dict[str, UploadRow] = {}
     for row in rows:
-        held = oldest.get(row.group)
-        if held is None or row.day < held.day:
+        current = oldest.get(row.group)
+        if current is None or row.day < current.day:
             oldest[row.group] = row
     return list(oldest.values())[:limit]
 
 
-def written(rows: Iterable[UploadRow], settings: CompletionUploadSettings) -> bytes:
+def render_csv(rows: Iterable[UploadRow], settings: CompletionUploadSettings) -> bytes:
     """Return the file."""
     text = io.StringIO(newline="")
     writer = csv.writer(text, delimiter=settings.delimiter)
@@ -110,7 +110,7 @@ def written(rows: Iterable[UploadRow], settings: CompletionUploadSettings) -> by
     return text.getvalue().encode(settings.encoding)
 
 
-def _row(
+def _build_row(
     names: tuple[str, str, str],
     day: str,
     due: str,
@@ -118,39 +118,39 @@ def _row(
     settings: CompletionUploadSettings,
     digest: str = "",
 ) -> UploadRow | str:
-    cells = (*names, _shown(day, settings), _shown(due, settings))
+    cells = (*names, _format_date(day, settings), _format_date(due, settings))
     try:
         "".join(cells).encode(settings.encoding)
     except UnicodeEncodeError:
         return "encoding"
-    return UploadRow(cells, group, day, digest or digest_of(*names, day))
+    return UploadRow(cells, group, day, digest or compute_digest(*names, day))
 
 
-def _username_fault(username: str) -> str:
+def _username_error(username: str) -> str:
     if username != username.lower():
         return "username-invalid"  # Totara keeps user names in small letters and compares exactly
-    return _text_fault(username, _USERNAME, "username-invalid", "username-invalid")
+    return _text_error(username, _MAX_USERNAME_LENGTH, "username-invalid", "username-invalid")
 
 
-def _text_fault(value: str, limit: int, missing: str, unclean: str = "value-invalid") -> str:
-    fault = text_fault(value, limit, needed=True)
-    return {"": "", "missing": missing, "characters": unclean}.get(fault, TOO_LONG)
+def _text_error(value: str, limit: int, missing: str, unclean: str = "value-invalid") -> str:
+    error = validate_text(value, limit, required=True)
+    return {"": "", "missing": missing, "characters": unclean}.get(error, TOO_LONG)
 
 
-def _day_fault(day: str, today: date) -> str:
-    if not _storable(day):
+def _date_error(day: str, today: date) -> str:
+    if not _is_storable_date(day):
         return "date-invalid"
     return "date-in-future" if day > today.isoformat() else ""
 
 
-def _storable(day: str) -> bool:
-    return is_day(day) and date.fromisoformat(day).year > _FIRST_YEAR
+def _is_storable_date(day: str) -> bool:
+    return is_iso_date(day) and date.fromisoformat(day).year > _FIRST_YEAR
 
 
-def _shown(day: str, settings: CompletionUploadSettings) -> str:
+def _format_date(day: str, settings: CompletionUploadSettings) -> str:
     return date.fromisoformat(day).strftime(_STRFTIME[settings.date_format]) if day else ""
 
 
-def digest_of(*parts: str) -> str:
+def compute_digest(*parts: str) -> str:
     """Return the digest that identifies these strings in the driver state."""
     return hashlib.sha256("\x1f".join(parts).encode()).hexdigest()[:32]

@@ -10,11 +10,11 @@ from pathlib import Path
 from typing import Any, Self
 
 from shared.errors import ConfigurationError
-from shared.lms.driver_state import Entries, Notebook, Storage
+from shared.lms.driver_state import StateEntries, DriverState, DriverStateStorage
 
 
 @dataclass(frozen=True, slots=True)
-class Placed:
+class PendingFile:
     """A delivered file that has not been collected yet. ``rows`` and ``groups`` are digests."""
 
     name: str
@@ -22,55 +22,55 @@ class Placed:
     groups: Sequence[str]
 
 
-class Memory:
+class UploadState:
     """The pending files, and all evidence ever sent."""
 
-    def __init__(self, notebook: Notebook | None = None) -> None:
-        self._notebook = notebook or Notebook()
+    def __init__(self, state: DriverState | None = None) -> None:
+        self._state = state or DriverState()
 
     @classmethod
-    async def recall(cls, storage: Storage, former: Path) -> Self:
+    async def load(cls, storage: DriverStateStorage, legacy_path: Path) -> Self:
         """Load the stored state. ``legacy_path`` is the file that earlier releases used.
 
         Raises ConfigurationError if that file is needed and is invalid.
         """
-        return cls(await Notebook.open(storage, lambda: of_file(former)))
+        return cls(await DriverState.open(storage, lambda: read_legacy_file(legacy_path)))
 
-    async def keep(self) -> None:
+    async def flush(self) -> None:
         """Persist the changes."""
-        await self._notebook.keep()
+        await self._state.flush()
 
     def next_number(self) -> int:
         """Return the number of the next file: names are never used twice."""
-        number = int(self._notebook.chapter("last").get("number", 0)) + 1
-        self._notebook.put("last", "number", number)
+        number = int(self._state.get_namespace("last").get("number", 0)) + 1
+        self._state.put("last", "number", number)
         return number
 
     @property
-    def files(self) -> list[Placed]:
+    def files(self) -> list[PendingFile]:
         """The files that were pending at the last poll, and those delivered since."""
-        return [Placed(name, *digests) for name, digests in self._notebook.chapter("file").items()]
+        return [PendingFile(name, *digests) for name, digests in self._state.get_namespace("file").items()]
 
-    def note_file(self, file: Placed) -> None:
+    def add_file(self, file: PendingFile) -> None:
         """Record a file that is being delivered."""
-        self._notebook.put("file", file.name, [list(file.rows), list(file.groups)])
+        self._state.put("file", file.name, [list(file.rows), list(file.groups)])
 
-    def drop_file(self, file: Placed) -> None:
+    def remove_file(self, file: PendingFile) -> None:
         """Remove a file that was collected or never arrived."""
-        self._notebook.drop("file", file.name)
+        self._state.delete("file", file.name)
 
     def was_sent(self, digest: str) -> bool:
         """Whether an evidence item was sent. Each repeated upload would create a duplicate."""
-        return digest in self._notebook.chapter("evidence")
+        return digest in self._state.get_namespace("evidence")
 
-    def note_evidence(self, digests: Iterable[str]) -> None:
+    def record_evidence(self, digests: Iterable[str]) -> None:
         """Record evidence as sent."""
         for digest in digests:
             if not self.was_sent(digest):
-                self._notebook.put("evidence", digest, True)
+                self._state.put("evidence", digest, True)
 
 
-def of_file(path: Path) -> Entries:
+def read_legacy_file(path: Path) -> StateEntries:
     """Read an earlier release's state file; empty if there is none.
 
     Raises ConfigurationError if it is invalid.
@@ -78,12 +78,12 @@ def of_file(path: Path) -> Entries:
     if not path.exists():
         return {}
     try:
-        held: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
-        files = held.get("files", [])
-        if held.get("pending"):  # there was one file in the folder once, and no groups were noted
-            files = [{"name": held["name"], "rows": held["pending"], "groups": []}]
-        lying = {f"file/{one['name']}": [[*map(str, one["rows"])], [*map(str, one["groups"])]] for one in files}
-        sent = {f"evidence/{digest}": True for digest in held["evidence"]}
-        return {"last/number": int(held["number"])} | lying | sent
+        stored: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
+        files = stored.get("files", [])
+        if stored.get("pending"):  # there was one file in the folder once, and no groups were noted
+            files = [{"name": stored["name"], "rows": stored["pending"], "groups": []}]
+        pending = {f"file/{entry['name']}": [[*map(str, entry["rows"])], [*map(str, entry["groups"])]] for entry in files}
+        sent = {f"evidence/{digest}": True for digest in stored["evidence"]}
+        return {"last/number": int(stored["number"])} | pending | sent
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
         raise ConfigurationError(f"{path} is not what the driver of uploads remembers; remove it") from None

@@ -12,30 +12,30 @@ from typing import Final
 from shared.clock import Clock
 from shared.lms.products.totara.completion_upload.rows import (
     UploadRow,
-    choose,
+    select_rows,
     completion_row,
-    digest_of,
+    compute_digest,
     evidence_row,
-    written,
+    render_csv,
 )
-from shared.lms.products.totara.completion_upload.state import Memory, Placed
-from shared.lms.products.totara.drop_folder import FileSlot
+from shared.lms.products.totara.completion_upload.state import UploadState, PendingFile
+from shared.lms.products.totara.drop_folder import DropFolder
 from shared.lms.products.totara.settings import CompletionUploadSettings
-from shared.lms.writer_port import Account, Answer, Certification, Evidence, Finding
+from shared.lms.writer_port import Account, OperationResult, Certification, Evidence, Finding
 
-Held = Callable[[str], Awaitable[Account | None]]
+AccountLookup = Callable[[str], Awaitable[Account | None]]
 """Returns the account with an idnumber as the LMS last accepted it, or None: the upload knows user names only."""
 
 COMPLETIONS: Final = "completions"
 EVIDENCE: Final = "evidence"
 
-PATTERN: Final = "esrbridge-*.csv"
+FILE_PATTERN: Final = "esrbridge-*.csv"
 """Names of our files, of every kind and trust."""
 
 LATER_FILE: Final = "later-file"
 """The code for a deferred row: another date for the same pair is pending, or the file is full."""
 
-ACCEPTED: Final = Answer("accepted")
+ACCEPTED: Final = OperationResult("accepted")
 
 
 class CompletionUpload:
@@ -45,105 +45,105 @@ class CompletionUpload:
         self,
         settings: CompletionUploadSettings,
         vpd: str,
-        slot: FileSlot,
+        drop_folder: DropFolder,
         clock: Clock,
-        held: Held,
+        get_account: AccountLookup,
         *,
-        memory: Memory | None = None,
+        state: UploadState | None = None,
     ) -> None:
         self._settings = settings
         self._vpd = vpd
-        self._slot = slot
+        self._drop_folder = drop_folder
         self._clock = clock
-        self._held = held
-        self._memory = memory or Memory()
+        self._get_account = get_account
+        self._state = state or UploadState()
 
     async def check(self) -> list[Finding]:
         """Check that the folder is reachable. The options chosen on the form cannot be checked."""
-        await self._slot.waiting(PATTERN)
+        await self._drop_folder.list_pending(FILE_PATTERN)
         return []
 
     async def close(self) -> None:
         """Do nothing: there are no connections."""
 
-    async def record_completion(self, certifications: Sequence[Certification]) -> list[Answer]:
+    async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         """Write completions to a file, one of each person and certification; others are unknown and wait."""
-        names = await self._usernames([one.idnumber for one in certifications])
+        names = await self._usernames([item.idnumber for item in certifications])
         today = self._clock.today()
         rows = [
-            completion_row(one, names[one.idnumber], today, self._settings)
-            if one.idnumber in names
+            completion_row(item, names[item.idnumber], today, self._settings)
+            if item.idnumber in names
             else "account-not-known"
-            for one in certifications
+            for item in certifications
         ]
         return await self._send(COMPLETIONS, rows)
 
-    async def add_evidence(self, evidence: Sequence[Evidence]) -> list[Answer]:
+    async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         """Write evidence to a file of its own; what was sent once is not sent again."""
-        names = await self._usernames([one.idnumber for one in evidence])
+        names = await self._usernames([item.idnumber for item in evidence])
         today = self._clock.today()
         rows = [
-            evidence_row(one, names[one.idnumber], today, self._settings)
-            if one.idnumber in names
+            evidence_row(item, names[item.idnumber], today, self._settings)
+            if item.idnumber in names
             else "account-not-known"
-            for one in evidence
+            for item in evidence
         ]
         return await self._send(EVIDENCE, rows)
 
     async def _usernames(self, idnumbers: Sequence[str]) -> dict[str, str]:
-        found = {idnumber: await self._held(idnumber) for idnumber in dict.fromkeys(idnumbers)}
-        return {idnumber: account.username for idnumber, account in found.items() if account is not None}
+        accounts = {idnumber: await self._get_account(idnumber) for idnumber in dict.fromkeys(idnumbers)}
+        return {idnumber: account.username for idnumber, account in accounts.items() if account is not None}
 
-    async def _send(self, kind: str, rows: Sequence[UploadRow | str]) -> list[Answer]:
-        sound = [row for row in rows if isinstance(row, UploadRow)]
+    async def _send(self, kind: str, rows: Sequence[UploadRow | str]) -> list[OperationResult]:
+        valid_rows = [row for row in rows if isinstance(row, UploadRow)]
         done: set[str] = set()
-        if sound:
-            await self._look()
-            lying = self._memory.files
-            done = {digest for file in lying for digest in file.rows}
+        if valid_rows:
+            await self._refresh_pending_files()
+            pending = self._state.files
+            done = {digest for file in pending for digest in file.rows}
             if kind == EVIDENCE:
-                done |= {row.digest for row in sound if self._memory.was_sent(row.digest)}
-            taken = {group for file in lying for group in file.groups}
-            chosen = choose(
-                (row for row in sound if row.digest not in done and digest_of(row.group) not in taken),
+                done |= {row.digest for row in valid_rows if self._state.was_sent(row.digest)}
+            pending_groups = {group for file in pending for group in file.groups}
+            chosen = select_rows(
+                (row for row in valid_rows if row.digest not in done and compute_digest(row.group) not in pending_groups),
                 self._settings.rows,
             )
             if chosen:
-                await self._place(kind, chosen)
+                await self._deliver_file(kind, chosen)
             done |= {row.digest for row in chosen}
-        return [_answer(row, done) for row in rows]
+        return [_row_result(row, done) for row in rows]
 
-    async def _look(self) -> None:
+    async def _refresh_pending_files(self) -> None:
         """Drop collected files from the state, so that their completions can be sent again. Evidence is not resent.
 
         Also publishes any file that was recorded just before the process died.
         """
-        memory = self._memory
-        await memory.keep()  # before anything appears
-        lying = await self._slot.waiting(PATTERN) if memory.files else ()
-        for file in memory.files:
-            if not (file.name in lying or await self._slot.reveal(file.name)):
-                memory.drop_file(file)
+        state = self._state
+        await state.flush()  # before anything appears
+        pending = await self._drop_folder.list_pending(FILE_PATTERN) if state.files else ()
+        for file in state.files:
+            if not (file.name in pending or await self._drop_folder.publish(file.name)):
+                state.remove_file(file)
             elif f"-{EVIDENCE}-" in file.name:
-                memory.note_evidence(file.rows)  # earlier releases did so only once they had placed it
-        await memory.keep()
+                state.record_evidence(file.rows)  # earlier releases did so only once they had placed it
+        await state.flush()
 
-    async def _place(self, kind: str, rows: Sequence[UploadRow]) -> None:
+    async def _deliver_file(self, kind: str, rows: Sequence[UploadRow]) -> None:
         """Deliver a file: stage it, record its contents, then publish it.
 
         Whenever the process dies, the rows are either sent and recorded, or were never visible.
         """
-        memory, now = self._memory, self._clock.now()
-        name = f"esrbridge-{kind}-{self._vpd}-{now:%Y%m%d-%H%M%S}-{memory.next_number():06d}.csv"
-        await self._slot.stage(name, written(rows, self._settings))
-        memory.note_file(Placed(name, [row.digest for row in rows], [digest_of(row.group) for row in rows]))
+        state, now = self._state, self._clock.now()
+        name = f"esrbridge-{kind}-{self._vpd}-{now:%Y%m%d-%H%M%S}-{state.next_number():06d}.csv"
+        await self._drop_folder.stage(name, render_csv(rows, self._settings))
+        state.add_file(PendingFile(name, [row.digest for row in rows], [compute_digest(row.group) for row in rows]))
         if kind == EVIDENCE:
-            memory.note_evidence(row.digest for row in rows)
-        await memory.keep()
-        await self._slot.reveal(name)
+            state.record_evidence(row.digest for row in rows)
+        await state.flush()
+        await self._drop_folder.publish(name)
 
 
-def _answer(row: UploadRow | str, done: set[str]) -> Answer:
+def _row_result(row: UploadRow | str, done: set[str]) -> OperationResult:
     if isinstance(row, str):
-        return Answer("rejected", row)
-    return ACCEPTED if row.digest in done else Answer("unknown", LATER_FILE)
+        return OperationResult("rejected", row)
+    return ACCEPTED if row.digest in done else OperationResult("unknown", LATER_FILE)

@@ -3,16 +3,16 @@
 from typing import Final
 
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
-from shared.lms.products.totara.client import TotaraCall
+from shared.lms.products.totara.client import TotaraClient
 from shared.lms.products.totara.graphql.accounts import UPDATE
-from shared.lms.products.totara.graphql.index import QUERY, listed
-from shared.lms.products.totara.responses import NOT_FOUND, UNTOLD, lacks
+from shared.lms.products.totara.graphql.index import QUERY, extract_user_page
+from shared.lms.products.totara.responses import NOT_FOUND, ERROR_HIDDEN, has_missing_fields
 from shared.lms.writer_port import Finding
 
-STATUS: Final = "query { totara_webapi_status { status } }"
+STATUS_QUERY: Final = "query { totara_webapi_status { status } }"
 
 #: Nobody has it: ids start at 1.
-NOBODY: Final = "2147483647"
+MISSING_USER_ID: Final = "2147483647"
 
 ERROR_LEVEL: Final = Finding(
     "error-level",
@@ -37,36 +37,36 @@ EMAILS_HIDDEN: Final = Finding(
 )
 
 
-async def look(call: TotaraCall, *, by_email: bool) -> list[Finding]:
+async def check_site(call: TotaraClient, *, by_email: bool) -> list[Finding]:
     """Return the problems to fix. ``by_email`` means that people are matched by e-mail address.
 
     Raises LmsMisconfiguredError if access is denied.
     """
-    status = await call.ask({"query": STATUS})
-    if lacks(status.data or {}, {"totara_webapi_status": {"status": {}}}):
+    status = await call.request({"query": STATUS_QUERY})
+    if has_missing_fields(status.data or {}, {"totara_webapi_status": {"status": {}}}):
         raise LmsMisconfiguredError("the LMS does not answer a status query; is it Totara 17 or later?", "api-differs")
     findings = []
     # An empty update of a missing user can only fail, which shows how errors are reported.
-    probe = await call.ask({"query": UPDATE, "variables": {"target": {"id": NOBODY}, "input": {}}})
-    if probe.code == UNTOLD or probe.traced:
+    probe = await call.request({"query": UPDATE, "variables": {"target": {"id": MISSING_USER_ID}, "input": {}}})
+    if probe.code == ERROR_HIDDEN or probe.has_trace:
         findings.append(ERROR_LEVEL)
     elif probe.code != NOT_FOUND:
         raise LmsUnavailableError(f"the LMS answered a probe in an unexpected way ({probe.code or 'no error'})")
-    return findings + await _users(call, by_email=by_email)
+    return findings + await _check_user_visibility(call, by_email=by_email)
 
 
-async def _users(call: TotaraCall, *, by_email: bool) -> list[Finding]:
+async def _check_user_visibility(call: TotaraClient, *, by_email: bool) -> list[Finding]:
     """A missing right gives no error: the list is then empty, or holds the service account alone."""
     query = {"pagination": {"limit": 2, "cursor": ""}, "sort": [{"column": "id", "direction": "ASC"}]}
-    reply = await call.ask({"query": QUERY, "variables": {"query": query}})
+    reply = await call.request({"query": QUERY, "variables": {"query": query}})
     if reply.data is not None:
         try:
-            page = listed(reply.data, reply.code)
+            page = extract_user_page(reply.data, reply.code)
         except LmsMisconfiguredError:
             return [FIELDS_MISSING]
         if len(page["items"]) < 2 or page["total"] < 2:
             return [USERS_HIDDEN]
         hidden = all(user["email"] is None for user in page["items"])
         return [EMAILS_HIDDEN] if by_email and hidden else []
-    listed(reply.data, reply.code)
+    extract_user_page(reply.data, reply.code)
     return []

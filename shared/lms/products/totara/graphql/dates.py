@@ -10,21 +10,21 @@ from datetime import date, timedelta
 _MONTH = slice(5, 7)
 
 
-class SiteDates:
+class DateCorrector:
     """Tracks which dates one site stores a day late. An untried date is guessed from others in its month."""
 
     def __init__(self) -> None:
         self._days: dict[str, bool] = {}
         self._months: dict[str, bool] = {}
 
-    def sent(self, day: str) -> str:
+    def date_to_send(self, day: str) -> str:
         """Return the date to send so that the site stores this ISO date."""
-        late = self._late(day) and day > date.min.isoformat()
+        late = self._is_stored_late(day) and day > date.min.isoformat()
         return (date.fromisoformat(day) - timedelta(days=1)).isoformat() if late else day
 
-    def learn(self, wanted: str) -> None:
+    def record_mismatch(self, day: str) -> None:
         """Record that a date was stored wrongly, reversing the guess for it and its month."""
-        self._days[wanted] = self._months[wanted[_MONTH]] = not self._late(wanted)
+        self._days[day] = self._months[day[_MONTH]] = not self._is_stored_late(day)
 
-    def _late(self, day: str) -> bool:
+    def _is_stored_late(self, day: str) -> bool:
         return self._days.get(day, self._months.get(day[_MONTH], False))

@@ -12,13 +12,13 @@ from typing import Any, Final
 from zoneinfo import ZoneInfo
 
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
-from shared.lms.products.totara.client import TotaraCall
-from shared.lms.products.totara.graphql.match import matches
-from shared.lms.products.totara.responses import TOO_COMPLEX, fields, lacks
-from shared.lms.writer_port import Candidate, Sought
+from shared.lms.products.totara.client import TotaraClient
+from shared.lms.products.totara.graphql.match import match_accounts
+from shared.lms.products.totara.responses import TOO_COMPLEX, format_selection, has_missing_fields
+from shared.lms.writer_port import Candidate, AccountSearchCriteria
 
-PAGE: Final = 100
-SMALLEST_PAGE: Final = 5
+PAGE_SIZE: Final = 100
+MIN_PAGE_SIZE: Final = 5
 
 STALE_SECONDS: Final = 3600.0
 """The age at which the cache is reloaded before a search."""
@@ -31,29 +31,29 @@ USER: Final[Mapping[str, Any]] = {
 PAGE_OF_USERS: Final = {"items": USER, "total": {}, "next_cursor": {}}
 
 QUERY: Final = (
-    f"query($query: core_user_users_query) {{ core_user_users(query: $query) {{ {fields(PAGE_OF_USERS)} }} }}"
+    f"query($query: core_user_users_query) {{ core_user_users(query: $query) {{ {format_selection(PAGE_OF_USERS)} }} }}"
 )
 
 
-class Index:
+class AccountCache:
     """The cached accounts of a site. An interrupted scan resumes where it stopped."""
 
-    def __init__(self, call: TotaraCall, zone: str, clock: Callable[[], float] = time.monotonic) -> None:
+    def __init__(self, call: TotaraClient, zone: str, clock: Callable[[], float] = time.monotonic) -> None:
         self._call = call
         self._zone = ZoneInfo(zone)
         self._clock = clock
-        self._limit = PAGE
+        self._limit = PAGE_SIZE
         self._users: dict[str, Candidate] = {}
         self._ids: dict[str, str] = {}
         self._cursors: list[str] = [""]
         self._last_ids: list[int] = []
-        self._whole_at: float | None = None
+        self._loaded_at: float | None = None
 
     def get(self, idnumber: str) -> Candidate | None:
         """Return the cached account with this idnumber, which is case-sensitive."""
         return self._users.get(self._ids.get(idnumber, ""))
 
-    def note(self, user: Mapping[str, Any]) -> Candidate:
+    def cache_user(self, user: Mapping[str, Any]) -> Candidate:
         """Cache a user from an API response."""
         candidate = read_user(user, user["custom_fields"], self._zone)
         self._drop(candidate.lms_id)
@@ -62,88 +62,88 @@ class Index:
             self._ids[candidate.idnumber] = candidate.lms_id
         return candidate
 
-    def email_held(self, email: str, idnumber: str) -> bool:
+    def is_email_taken(self, email: str, idnumber: str) -> bool:
         """Whether another account is seen to have this address, whatever its case. Most sites hide addresses."""
-        wanted = email.lower()
-        return any(one.email.lower() == wanted and one.idnumber != idnumber for one in self._users.values())
+        address = email.lower()
+        return any(item.email.lower() == address and item.idnumber != idnumber for item in self._users.values())
 
-    async def know(
+    async def prefetch(
         self, idnumbers: Collection[str], emails: Collection[str] = (), *, doubtful: Collection[str]
     ) -> None:
         """Look up accounts that are not cached or whose last outcome is unknown, before sending."""
         del emails  # the cache already has every address that the site shows
         for idnumber in idnumbers:
             if idnumber in doubtful and self.get(idnumber):
-                await self.look(idnumber)
+                await self.refresh_account(idnumber)
         if any(self.get(idnumber) is None for idnumber in idnumbers):
             await self._read_new()
 
-    async def near(self, sought: Sequence[Sought]) -> list[list[Candidate]]:
+    async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
         """Return each person's matching accounts, from data at most an hour old."""
         await self._load()
         await self._read_new()
-        return matches(sought, self._users.values())
+        return match_accounts(sought, self._users.values())
 
     async def _load(self) -> None:
         """Read all users, where that was not done within the hour."""
-        if self._whole_at is not None and self._clock() - self._whole_at >= STALE_SECONDS:
+        if self._loaded_at is not None and self._clock() - self._loaded_at >= STALE_SECONDS:
             self._users, self._ids, self._cursors, self._last_ids = {}, {}, [""], []
-            self._whole_at = None
+            self._loaded_at = None
         await self._read_new()
 
     async def _read_new(self) -> None:
         """Read the users added since the last scan, or all users the first time."""
-        await self._walk()
-        if self._whole_at is None:
-            self._whole_at = self._clock()
+        await self._scan()
+        if self._loaded_at is None:
+            self._loaded_at = self._clock()
 
-    async def look(self, idnumber: str) -> Candidate | None:
+    async def refresh_account(self, idnumber: str) -> Candidate | None:
         """Return an account as it is now."""
         known = self.get(idnumber)
-        if known is None or self._whole_at is None:
+        if known is None or self._loaded_at is None:
             await self._read_new()
             return self.get(idnumber)
-        place = bisect_right(self._last_ids, int(known.lms_id) - 1)
-        cursor = self._cursors[min(place, len(self._cursors) - 1)]
+        page_index = bisect_right(self._last_ids, int(known.lms_id) - 1)
+        cursor = self._cursors[min(page_index, len(self._cursors) - 1)]
         self._drop(known.lms_id)
         while True:  # one iteration, unless the page size has been reduced since
-            page = await self._page(cursor)
+            page = await self._fetch_page(cursor)
             for user in page["items"]:
-                self.note(user)
+                self.cache_user(user)
             cursor = page["next_cursor"]
             if not cursor or int(page["items"][-1]["id"]) >= int(known.lms_id):
                 return self.get(idnumber)
 
     def _drop(self, lms_id: str) -> None:
-        before = self._users.pop(lms_id, None)
-        if before is not None and self._ids.get(before.idnumber) == lms_id:
-            del self._ids[before.idnumber]
+        previous = self._users.pop(lms_id, None)
+        if previous is not None and self._ids.get(previous.idnumber) == lms_id:
+            del self._ids[previous.idnumber]
 
-    async def _walk(self) -> None:
+    async def _scan(self) -> None:
         """Read from the last page on."""
         while True:
-            page = await self._page(self._cursors[-1])
+            page = await self._fetch_page(self._cursors[-1])
             for user in page["items"]:
-                self.note(user)
+                self.cache_user(user)
             if not page["next_cursor"]:
                 break
             self._last_ids.append(max(int(user["id"]) for user in page["items"]))
             self._cursors.append(page["next_cursor"])
         if len(self._users) < page["total"]:
-            self._whole_at, self._cursors, self._last_ids = None, [""], []
+            self._loaded_at, self._cursors, self._last_ids = None, [""], []
             raise LmsUnavailableError("the LMS did not list all of its users; they are read again")
 
-    async def _page(self, cursor: str) -> Mapping[str, Any]:
+    async def _fetch_page(self, cursor: str) -> Mapping[str, Any]:
         while True:
             query = {
                 "pagination": {"limit": self._limit, "cursor": cursor},
                 "sort": [{"column": "id", "direction": "ASC"}],
             }
-            reply = await self._call.ask({"query": QUERY, "variables": {"query": query}})
-            if reply.code == TOO_COMPLEX and self._limit > SMALLEST_PAGE:
-                self._limit = max(SMALLEST_PAGE, self._limit // 2)  # many profile fields make a page expensive
+            reply = await self._call.request({"query": QUERY, "variables": {"query": query}})
+            if reply.code == TOO_COMPLEX and self._limit > MIN_PAGE_SIZE:
+                self._limit = max(MIN_PAGE_SIZE, self._limit // 2)  # many profile fields make a page expensive
                 continue
-            return listed(reply.data, reply.code)
+            return extract_user_page(reply.data, reply.code)
 
 
 def read_user(user: Mapping[str, Any], custom: Sequence[Mapping[str, Any]] | None, zone: ZoneInfo) -> Candidate:
@@ -156,24 +156,24 @@ def read_user(user: Mapping[str, Any], custom: Sequence[Mapping[str, Any]] | Non
         last_name=user["lastname"] or "",
         email=user["email"] or "",
         suspended=bool(user["suspended"]),
-        fields={one["shortname"]: stored_day(one["data"], one["data_type"], zone) for one in custom or ()},
+        fields={item["shortname"]: parse_field_value(item["data"], item["data_type"], zone) for item in custom or ()},
         auth=user.get("auth") or "",
     )
 
 
-def listed(data: Mapping[str, Any] | None, code: str) -> Mapping[str, Any]:
+def extract_user_page(data: Mapping[str, Any] | None, code: str) -> Mapping[str, Any]:
     """Return a page of users. Raises LmsMisconfiguredError if the site withholds the requested data."""
     if data is None or code:
         if code in ("schema-differs", "refused", "not-found"):
             raise LmsMisconfiguredError("the LMS does not list its users for the service account", "users-hidden")
         raise LmsUnavailableError(f"the LMS did not list its users ({code or 'no data'})")
     page = data.get("core_user_users")
-    if not isinstance(page, dict) or lacks(page, PAGE_OF_USERS):
+    if not isinstance(page, dict) or has_missing_fields(page, PAGE_OF_USERS):
         raise LmsMisconfiguredError("the LMS leaves out fields of users; is it Totara 17 or later?", "fields-missing")
     return page
 
 
-def stored_day(data: str, kind: str, zone: ZoneInfo) -> str:
+def parse_field_value(data: str, kind: str, zone: ZoneInfo) -> str:
     """Return a profile field as we write it. Dates are stored in seconds: noon UTC of the day, or a local time.
 
     The API writes the kind in capitals.

@@ -7,18 +7,18 @@ from zoneinfo import ZoneInfo
 
 from shared.lms.account_settings import LinkSettings
 from shared.lms.products.totara.graphql.index import read_user
-from shared.lms.products.totara.graphql.match import matches
-from shared.lms.products.totara.plugin_client import Plugin
-from shared.lms.writer_port import Candidate, Sought
+from shared.lms.products.totara.graphql.match import match_accounts
+from shared.lms.products.totara.plugin_client import PluginClient
+from shared.lms.writer_port import Candidate, AccountSearchCriteria
 
-AT_ONCE: Final = 100
+MAX_PEOPLE_PER_CALL: Final = 100
 """People per request."""
 
 
-class ExactIndex:
+class PluginAccountCache:
     """Caches the accounts that were requested from the plugin. A drop-in replacement for ``AccountCache``."""
 
-    def __init__(self, plugin: Plugin, link: LinkSettings, zone: str) -> None:
+    def __init__(self, plugin: PluginClient, link: LinkSettings, zone: str) -> None:
         self._plugin = plugin
         self._link = link
         self._zone = ZoneInfo(zone)
@@ -26,69 +26,69 @@ class ExactIndex:
 
     def get(self, idnumber: str) -> Candidate | None:
         """Return the account with this idnumber as it was last seen."""
-        return next((one for one in self._users.values() if one.idnumber == idnumber), None)
+        return next((account for account in self._users.values() if account.idnumber == idnumber), None)
 
-    def note(self, user: Mapping[str, Any]) -> Candidate:
+    def cache_user(self, user: Mapping[str, Any]) -> Candidate:
         """Cache a user from an API response, which may hide the e-mail address."""
-        shown = read_user(user, user["custom_fields"], self._zone)
-        self._users[shown.lms_id] = shown
-        return shown
+        account = read_user(user, user["custom_fields"], self._zone)
+        self._users[account.lms_id] = account
+        return account
 
-    def email_held(self, email: str, idnumber: str) -> bool:
+    def is_email_taken(self, email: str, idnumber: str) -> bool:
         """Whether another account has this address, whatever its case."""
-        wanted = email.lower()
-        return any(one.email.lower() == wanted and one.idnumber != idnumber for one in self._users.values())
+        address = email.lower()
+        return any(account.email.lower() == address and account.idnumber != idnumber for account in self._users.values())
 
-    async def know(
+    async def prefetch(
         self, idnumbers: Collection[str], emails: Collection[str] = (), *, doubtful: Collection[str]
     ) -> None:
         """Replace the cache with fresh copies of these accounts."""
         del doubtful
         self._users = {}
         keys, addresses = sorted(set(idnumbers)), sorted(set(emails))
-        for start in range(0, max(len(keys), len(addresses)), AT_ONCE):
-            part = slice(start, start + AT_ONCE)
-            for one in await self._ask({"idnumbers": keys[part], "emails": addresses[part]}):
-                self._users[one.lms_id] = one
+        for start in range(0, max(len(keys), len(addresses)), MAX_PEOPLE_PER_CALL):
+            part = slice(start, start + MAX_PEOPLE_PER_CALL)
+            for account in await self._fetch_accounts({"idnumbers": keys[part], "emails": addresses[part]}):
+                self._users[account.lms_id] = account
 
-    async def look(self, idnumber: str) -> Candidate | None:
+    async def refresh_account(self, idnumber: str) -> Candidate | None:
         """Return an account as it is now."""
-        found = await self._ask({"idnumbers": [idnumber]})
-        self._users = {key: one for key, one in self._users.items() if one.idnumber != idnumber}
-        self._users |= {one.lms_id: one for one in found}
+        accounts = await self._fetch_accounts({"idnumbers": [idnumber]})
+        self._users = {key: account for key, account in self._users.items() if account.idnumber != idnumber}
+        self._users |= {account.lms_id: account for account in accounts}
         return self.get(idnumber)
 
-    async def near(self, sought: Sequence[Sought]) -> list[list[Candidate]]:
+    async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
         """Return, for each person, accounts that share a key, an address, a number or a birth date with them."""
-        answers: list[list[Candidate]] = []
-        for start in range(0, len(sought), AT_ONCE):
-            some = sought[start : start + AT_ONCE]
-            answers += matches(some, await self._ask(self._keys(some)))
-        return answers
+        results: list[list[Candidate]] = []
+        for start in range(0, len(sought), MAX_PEOPLE_PER_CALL):
+            batch = sought[start : start + MAX_PEOPLE_PER_CALL]
+            results += match_accounts(batch, await self._fetch_accounts(self._build_query(batch)))
+        return results
 
-    def _keys(self, sought: Sequence[Sought]) -> dict[str, Any]:
-        numbers = {one.employee_number for one in sought}
+    def _build_query(self, sought: Sequence[AccountSearchCriteria]) -> dict[str, Any]:
+        numbers = {person.employee_number for person in sought}
         fields = {
-            self._link.ni_number_field: {one.ni_number for one in sought},
+            self._link.ni_number_field: {person.ni_number for person in sought},
             self._link.employee_number_field: numbers,
-            self._link.birth_date_field: {_noon(one.birth_date) for one in sought if one.birth_date},
+            self._link.birth_date_field: {_noon_timestamp(person.birth_date) for person in sought if person.birth_date},
         }
         return {
-            "idnumbers": _told({one.idnumber for one in sought} | numbers),
-            "usernames": _told({one.username for one in sought} | numbers),
-            "emails": _told({one.email for one in sought}),
-            "fields": [{"shortname": name, "values": _told(values)} for name, values in fields.items() if name],
+            "idnumbers": _sorted_non_empty({person.idnumber for person in sought} | numbers),
+            "usernames": _sorted_non_empty({person.username for person in sought} | numbers),
+            "emails": _sorted_non_empty({person.email for person in sought}),
+            "fields": [{"shortname": name, "values": _sorted_non_empty(values)} for name, values in fields.items() if name],
         }
 
-    async def _ask(self, given: Mapping[str, Any]) -> list[Candidate]:
-        answer = await self._plugin.ask("accounts", given)
-        return [read_user(one, one["fields"], self._zone) for one in answer["items"]]
+    async def _fetch_accounts(self, params: Mapping[str, Any]) -> list[Candidate]:
+        response = await self._plugin.request("accounts", params)
+        return [read_user(account, account["fields"], self._zone) for account in response["items"]]
 
 
-def _noon(day: str) -> str:
+def _noon_timestamp(day: str) -> str:
     """Return a day as a profile field of kind date stores it."""
     return str(int(datetime.combine(date.fromisoformat(day), time(12), UTC).timestamp()))
 
 
-def _told(values: set[str]) -> list[str]:
+def _sorted_non_empty(values: set[str]) -> list[str]:
     return sorted(values - {""})

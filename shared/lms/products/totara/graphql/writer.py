@@ -10,31 +10,31 @@ from typing import Final
 import httpx2
 
 from shared.lms.account_settings import LinkSettings
-from shared.lms.products.totara.client import TotaraCall
+from shared.lms.products.totara.client import TotaraClient
 from shared.lms.products.totara.graphql import checks
-from shared.lms.products.totara.graphql.index import Index
-from shared.lms.products.totara.graphql.jobs import JobsByApi
-from shared.lms.products.totara.graphql.plugin_index import ExactIndex
-from shared.lms.products.totara.graphql.writes import NO_ACCOUNT, AccountWrites
-from shared.lms.products.totara.plugin_client import Plugin
-from shared.lms.products.totara.rules import NOT_BY_THIS_DRIVER, text_fault
+from shared.lms.products.totara.graphql.index import AccountCache
+from shared.lms.products.totara.graphql.jobs import JobAssignmentWriter
+from shared.lms.products.totara.graphql.plugin_index import PluginAccountCache
+from shared.lms.products.totara.graphql.writes import NO_ACCOUNT, AccountWriter
+from shared.lms.products.totara.plugin_client import PluginClient
+from shared.lms.products.totara.rules import NOT_BY_THIS_DRIVER, validate_text
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.writer_port import (
     Account,
-    Answer,
+    OperationResult,
     Candidate,
     Finding,
     HierarchyItem,
     JobAssignment,
-    Sought,
+    AccountSearchCriteria,
 )
 
-SETTLING: Final = 60.0
+COMMIT_DELAY_SECONDS: Final = 60.0
 """Seconds beyond the time-out of a call within which the site may still finish it."""
 
 NO_LINKS: Final = LinkSettings()
 
-PROTECTED: Final = ("1", "2")
+PROTECTED_USER_IDS: Final = ("1", "2")
 """The guest and the administrator every site is installed with. The API would let us change even the latter."""
 
 
@@ -45,7 +45,7 @@ class TotaraGraphql:
     are matched to accounts.
     """
 
-    settling: float
+    commit_delay_seconds: float
 
     def __init__(
         self,
@@ -53,21 +53,21 @@ class TotaraGraphql:
         secret: Callable[[], str],
         *,
         transport: httpx2.AsyncBaseTransport | None = None,
-        plugin: Plugin | None = None,
+        plugin: PluginClient | None = None,
         link: LinkSettings = NO_LINKS,
     ) -> None:
-        self.settling = settings.timeout_seconds + SETTLING
-        self._call = TotaraCall(settings, secret, transport)
+        self.commit_delay_seconds = settings.timeout_seconds + COMMIT_DELAY_SECONDS
+        self._call = TotaraClient(settings, secret, transport)
         zone = settings.time_zone
         self._plugin = plugin
-        self._index = Index(self._call, zone) if plugin is None else ExactIndex(plugin, link, zone)
-        self._jobs = JobsByApi(self._call, zone)
-        self._writes = AccountWrites(self._call, self._index)
+        self._index = AccountCache(self._call, zone) if plugin is None else PluginAccountCache(plugin, link, zone)
+        self._jobs = JobAssignmentWriter(self._call, zone)
+        self._writes = AccountWriter(self._call, self._index)
         self._by_email = link.by == "email" and plugin is None
 
     async def check(self) -> list[Finding]:
         """Check that the API client works and that the site stores what is sent."""
-        return await checks.look(self._call, by_email=self._by_email)
+        return await checks.check_site(self._call, by_email=self._by_email)
 
     async def close(self) -> None:
         """Close the connection pool."""
@@ -75,50 +75,50 @@ class TotaraGraphql:
         if self._plugin is not None:
             await self._plugin.close()
 
-    async def ensure_account(self, accounts: Sequence[Account]) -> list[Answer]:
+    async def ensure_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         """Create or update accounts."""
         return await self._writes.put(accounts, create=True)
 
-    async def update_account(self, accounts: Sequence[Account]) -> list[Answer]:
+    async def update_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         """Update existing accounts."""
         return await self._writes.put(accounts, create=False)
 
-    async def suspend(self, idnumbers: Sequence[str]) -> list[Answer]:
+    async def suspend(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Suspend accounts; their sessions end."""
         return await self._writes.set_suspended(idnumbers, suspended=True)
 
-    async def reactivate(self, idnumbers: Sequence[str]) -> list[Answer]:
+    async def reactivate(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Reactivate accounts."""
         return await self._writes.set_suspended(idnumbers, suspended=False)
 
     async def find_account(self, idnumber: str) -> Candidate | None:
         """Return an account as the site shows it now."""
-        return await self._index.look(idnumber)
+        return await self._index.refresh_account(idnumber)
 
-    async def candidates(self, sought: Sequence[Sought]) -> list[list[Candidate]]:
+    async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
         """Return, for each person, the accounts that match any of their search criteria."""
-        found = await self._index.near(sought)
-        return [[one for one in several if one.lms_id not in PROTECTED] for several in found]
+        matches = await self._index.find_candidates(sought)
+        return [[candidate for candidate in accounts if candidate.lms_id not in PROTECTED_USER_IDS] for accounts in matches]
 
-    async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> Answer:
+    async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
         """Give an account another idnumber, whatever it has now."""
         del instead_of
-        if text_fault(idnumber, 255, needed=True):
-            return Answer("rejected", "idnumber-invalid")
-        if lms_id in PROTECTED:
-            return Answer("rejected", "protected-account")
+        if validate_text(idnumber, 255, required=True):
+            return OperationResult("rejected", "idnumber-invalid")
+        if lms_id in PROTECTED_USER_IDS:
+            return OperationResult("rejected", "protected-account")
         if not lms_id.isdigit():
             return NO_ACCOUNT
         return await self._writes.set_idnumber(lms_id, idnumber)
 
-    async def put_hierarchy(self, items: Sequence[HierarchyItem]) -> list[Answer]:
+    async def put_hierarchy(self, items: Sequence[HierarchyItem]) -> list[OperationResult]:
         """Refuse: the API cannot."""
-        return [Answer("rejected", NOT_BY_THIS_DRIVER)] * len(items)
+        return [OperationResult("rejected", NOT_BY_THIS_DRIVER)] * len(items)
 
-    async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[Answer]:
+    async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
         """Create or change job assignments."""
         return await self._jobs.put(jobs)
 
-    async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[Answer]:
+    async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
         """Remove job assignments."""
         return await self._jobs.remove(jobs)

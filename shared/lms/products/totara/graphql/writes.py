@@ -7,151 +7,151 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Final
 
-from shared.lms.products.totara.client import Document, TotaraCall
+from shared.lms.products.totara.client import Document, TotaraClient
 from shared.lms.products.totara.graphql.accounts import (
-    ANOTHER_DAY,
+    DATE_NOT_KEPT,
     APPLIED,
     NOT_KEPT,
-    answer_of,
-    change,
-    creation,
-    edit,
-    kept,
-    user_of,
+    failure_result,
+    build_update,
+    build_create,
+    build_edit,
+    verify_account,
+    extract_user,
 )
-from shared.lms.products.totara.graphql.dates import SiteDates
-from shared.lms.products.totara.graphql.index import Index
-from shared.lms.products.totara.graphql.plugin_index import ExactIndex
+from shared.lms.products.totara.graphql.dates import DateCorrector
+from shared.lms.products.totara.graphql.index import AccountCache
+from shared.lms.products.totara.graphql.plugin_index import PluginAccountCache
 from shared.lms.products.totara.responses import NOT_FOUND, Reply
-from shared.lms.products.totara.rules import account_fault, tidy_account
-from shared.lms.writer_port import Account, Answer, Candidate, ProfileField
+from shared.lms.products.totara.rules import validate_account, normalise_account
+from shared.lms.writer_port import Account, OperationResult, Candidate, ProfileField
 
-ROUNDS: Final = 3
+MAX_ATTEMPTS: Final = 3
 """Attempts per account in one call. A retry follows if it unexpectedly exists, is missing, or a date shifted."""
 
-NO_ACCOUNT: Final = Answer("rejected", "unknown-account")
+NO_ACCOUNT: Final = OperationResult("rejected", "unknown-account")
 
 _EXISTS: Final = ("username-taken", "idnumber-taken", "email-taken")
 
-Wanted = dict[int, Account]
-Answers = dict[int, Answer]
+AccountsByIndex = dict[int, Account]
+ResultsByIndex = dict[int, OperationResult]
 
 
-class AccountWrites:
+class AccountWriter:
     """Writes accounts to one site. ``index`` caches the site's accounts."""
 
-    def __init__(self, call: TotaraCall, index: Index | ExactIndex) -> None:
+    def __init__(self, call: TotaraClient, index: AccountCache | PluginAccountCache) -> None:
         self._call = call
         self._index = index
-        self._dates = SiteDates()
-        self._doubtful: set[str] = set()
+        self._dates = DateCorrector()
+        self._unknown_outcomes: set[str] = set()
 
-    async def put(self, accounts: Sequence[Account], *, create: bool) -> list[Answer]:
+    async def put(self, accounts: Sequence[Account], *, create: bool) -> list[OperationResult]:
         """Update accounts, and create the missing ones if ``create`` is set."""
-        answers: Answers = {}
-        wanted = _sound(accounts, answers)
-        await self._know([one.idnumber for one in wanted.values()], [one.email for one in wanted.values()])
-        for _ in range(ROUNDS):
-            if not wanted:
+        results: ResultsByIndex = {}
+        desired = _filter_valid(accounts, results)
+        await self._prefetch([account.idnumber for account in desired.values()], [account.email for account in desired.values()])
+        for _ in range(MAX_ATTEMPTS):
+            if not desired:
                 break
-            wanted = await self._round(wanted, answers, create=create)
-        return [answers[place] for place in range(len(accounts))]
+            desired = await self._attempt(desired, results, create=create)
+        return [results[index] for index in range(len(accounts))]
 
-    async def set_suspended(self, idnumbers: Sequence[str], *, suspended: bool) -> list[Answer]:
+    async def set_suspended(self, idnumbers: Sequence[str], *, suspended: bool) -> list[OperationResult]:
         """Suspend or reactivate accounts."""
-        await self._know(idnumbers)
-        answers: Answers = {}
+        await self._prefetch(idnumbers)
+        results: ResultsByIndex = {}
         documents: dict[int, Document] = {}
-        for place, idnumber in enumerate(idnumbers):
-            held = self._index.get(idnumber)
-            if held is None:
-                answers[place] = NO_ACCOUNT
+        for index, idnumber in enumerate(idnumbers):
+            current = self._index.get(idnumber)
+            if current is None:
+                results[index] = NO_ACCOUNT
             else:
-                documents[place] = edit(held, {"suspended": suspended})
+                documents[index] = build_edit(current, {"suspended": suspended})
         replies = await self._call.mutate(list(documents.values()))
-        for place, reply in zip(documents, replies, strict=True):
-            answer = self._noted(reply, lambda shown: shown.suspended == suspended)
+        for index, reply in zip(documents, replies, strict=True):
+            result = self._verify_reply(reply, lambda returned: returned.suspended == suspended)
             if reply.code == NOT_FOUND:  # the cache was stale; it is refreshed before the next attempt
-                answer = Answer("unknown", NOT_FOUND)
-            answers[place] = self._remembered(idnumbers[place], answer)
-        return [answers[place] for place in range(len(idnumbers))]
+                result = OperationResult("unknown", NOT_FOUND)
+            results[index] = self._track_unknown(idnumbers[index], result)
+        return [results[index] for index in range(len(idnumbers))]
 
-    async def set_idnumber(self, lms_id: str, idnumber: str) -> Answer:
+    async def set_idnumber(self, lms_id: str, idnumber: str) -> OperationResult:
         """Give an account an idnumber."""
-        (reply,) = await self._call.mutate([edit(Candidate(lms_id, "", ""), {"idnumber": idnumber})])
+        (reply,) = await self._call.mutate([build_edit(Candidate(lms_id, "", ""), {"idnumber": idnumber})])
         if reply.code == NOT_FOUND:
             return NO_ACCOUNT
-        return self._noted(reply, lambda shown: shown.idnumber == idnumber)
+        return self._verify_reply(reply, lambda returned: returned.idnumber == idnumber)
 
-    async def _round(self, wanted: Wanted, answers: Answers, *, create: bool) -> Wanted:
+    async def _attempt(self, desired: AccountsByIndex, results: ResultsByIndex, *, create: bool) -> AccountsByIndex:
         """Send each account once. Return those to retry because our cached state was wrong."""
         documents: dict[int, Document] = {}
-        for place, account in wanted.items():
-            held = self._index.get(account.idnumber)
-            if held is None and not create:
-                answers[place] = NO_ACCOUNT
-            elif self._index.email_held(account.email, account.idnumber):
-                answers[place] = Answer("rejected", "email-taken")  # to the API, another case is another address
+        for index, account in desired.items():
+            current = self._index.get(account.idnumber)
+            if current is None and not create:
+                results[index] = NO_ACCOUNT
+            elif self._index.is_email_taken(account.email, account.idnumber):
+                results[index] = OperationResult("rejected", "email-taken")  # to the API, another case is another address
             else:
-                documents[place] = change(account, held, self._dates) if held else creation(account, self._dates)
+                documents[index] = build_update(account, current, self._dates) if current else build_create(account, self._dates)
         replies = await self._call.mutate(list(documents.values()))
-        again: Wanted = {}
-        for place, reply in zip(documents, replies, strict=True):
-            answers[place] = self._answer(wanted[place], reply)
-            if answers[place] == ANOTHER_DAY:
-                again[place] = wanted[place]
+        retries: AccountsByIndex = {}
+        for index, reply in zip(documents, replies, strict=True):
+            results[index] = self._account_result(desired[index], reply)
+            if results[index] == DATE_NOT_KEPT:
+                retries[index] = desired[index]
             if reply.code in _EXISTS or reply.code == NOT_FOUND:
-                before = self._index.get(wanted[place].idnumber)
-                now = await self._index.look(wanted[place].idnumber)
-                if (before is None) != (now is None):
-                    again[place] = wanted[place]
-        wrong = [wanted[place] for place in again if answers[place] == ANOTHER_DAY]
-        for day in {one.value for account in wrong for one in account.fields if self._came_out_wrong(account, one)}:
-            self._dates.learn(day)
-        return again
+                before = self._index.get(desired[index].idnumber)
+                after = await self._index.refresh_account(desired[index].idnumber)
+                if (before is None) != (after is None):
+                    retries[index] = desired[index]
+        shifted = [desired[index] for index in retries if results[index] == DATE_NOT_KEPT]
+        for day in {profile_field.value for account in shifted for profile_field in account.fields if self._is_date_shifted(account, profile_field)}:
+            self._dates.record_mismatch(day)
+        return retries
 
-    def _came_out_wrong(self, account: Account, field: ProfileField) -> bool:
-        held = self._index.get(account.idnumber)
-        return field.kind == "date" and held is not None and held.fields.get(field.name, "") != field.value
+    def _is_date_shifted(self, account: Account, field: ProfileField) -> bool:
+        current = self._index.get(account.idnumber)
+        return field.kind == "date" and current is not None and current.fields.get(field.name, "") != field.value
 
-    async def _know(self, idnumbers: Sequence[str], emails: Sequence[str] = ()) -> None:
-        await self._index.know(idnumbers, emails, doubtful=self._doubtful)
-        self._doubtful.difference_update(idnumbers)
+    async def _prefetch(self, idnumbers: Sequence[str], emails: Sequence[str] = ()) -> None:
+        await self._index.prefetch(idnumbers, emails, doubtful=self._unknown_outcomes)
+        self._unknown_outcomes.difference_update(idnumbers)
 
-    def _answer(self, account: Account, reply: Reply) -> Answer:
-        user = user_of(reply.data)
+    def _account_result(self, account: Account, reply: Reply) -> OperationResult:
+        user = extract_user(reply.data)
         if user is None:
-            answer = answer_of(reply) if reply.data is None else Answer("unknown", "fields-missing")
-            if answer.status == "rejected" and self._index.get(account.idnumber):
-                answer = replace(answer, there=True)
+            result = failure_result(reply) if reply.data is None else OperationResult("unknown", "fields-missing")
+            if result.status == "rejected" and self._index.get(account.idnumber):
+                result = replace(result, account_exists=True)
         else:
-            answer = kept(account, user, self._index.note(user))
+            result = verify_account(account, user, self._index.cache_user(user))
         if reply.code == NOT_FOUND:
-            answer = NO_ACCOUNT
-        return self._remembered(account.idnumber, answer)
+            result = NO_ACCOUNT
+        return self._track_unknown(account.idnumber, result)
 
-    def _noted(self, reply: Reply, seen: Callable[[Candidate], bool]) -> Answer:
-        user = user_of(reply.data)
+    def _verify_reply(self, reply: Reply, is_applied: Callable[[Candidate], bool]) -> OperationResult:
+        user = extract_user(reply.data)
         if user is None:
-            return answer_of(reply) if reply.data is None else Answer("unknown", "fields-missing")
-        return APPLIED if seen(self._index.note(user)) else NOT_KEPT
+            return failure_result(reply) if reply.data is None else OperationResult("unknown", "fields-missing")
+        return APPLIED if is_applied(self._index.cache_user(user)) else NOT_KEPT
 
-    def _remembered(self, idnumber: str, answer: Answer) -> Answer:
-        if answer.status == "unknown":
-            self._doubtful.add(idnumber)
-        return answer
+    def _track_unknown(self, idnumber: str, result: OperationResult) -> OperationResult:
+        if result.status == "unknown":
+            self._unknown_outcomes.add(idnumber)
+        return result
 
 
-def _sound(accounts: Sequence[Account], answers: Answers) -> Wanted:
+def _filter_valid(accounts: Sequence[Account], results: ResultsByIndex) -> AccountsByIndex:
     """Return the valid accounts by index, and record rejections for the others."""
-    wanted: Wanted = {}
+    desired: AccountsByIndex = {}
     emails: dict[str, str] = {}
-    for place, account in enumerate(map(tidy_account, accounts)):
-        fault = account_fault(account)
-        if not fault and emails.setdefault(account.email.lower(), account.idnumber) != account.idnumber:
-            fault = "email-taken"
-        if fault:
-            answers[place] = Answer("rejected", fault)
+    for index, account in enumerate(map(normalise_account, accounts)):
+        error = validate_account(account)
+        if not error and emails.setdefault(account.email.lower(), account.idnumber) != account.idnumber:
+            error = "email-taken"
+        if error:
+            results[index] = OperationResult("rejected", error)
         else:
-            wanted[place] = account
-    return wanted
+            desired[index] = account
+    return desired

@@ -5,55 +5,55 @@ from typing import Final
 
 from shared.lms.products.totara.hr_import import rows
 from shared.lms.products.totara.hr_import.plan import LATER_PARENT, plan_items
-from shared.lms.products.totara.hr_import.upload import Shipper
-from shared.lms.products.totara.rules import item_fault, tidy_item
+from shared.lms.products.totara.hr_import.upload import ImportUploader
+from shared.lms.products.totara.rules import validate_item, normalise_item
 from shared.lms.products.totara.settings import HrImportSettings
-from shared.lms.writer_port import Answer, HierarchyItem
+from shared.lms.writer_port import OperationResult, HierarchyItem
 
 _ELEMENTS: Final = {"organisation": "org", "position": "pos"}
 
 
-class HierarchyFiles:
+class HierarchyWriter:
     """Writes hierarchies whose frameworks the settings name."""
 
-    def __init__(self, ship: Shipper, settings: HrImportSettings) -> None:
-        self._ship = ship
+    def __init__(self, uploader: ImportUploader, settings: HrImportSettings) -> None:
+        self._uploader = uploader
         self._settings = settings
         self._frameworks = {"org": settings.organisation_framework, "pos": settings.position_framework}
 
-    async def put(self, items: Sequence[HierarchyItem]) -> list[Answer]:
+    async def put(self, items: Sequence[HierarchyItem]) -> list[OperationResult]:
         """Write the valid items. Raises LmsBusyError, and writes nothing, while either file is pending."""
-        answers: dict[tuple[str, str], Answer] = {}
-        files = {element: self._planned(element, items, answers) for element in _ELEMENTS.values()}
-        for element, made in files.items():
-            if made:
-                await self._ship.free(element)
-        for element, made in files.items():
-            await self._ship.place(element, rows.ITEM_COLUMNS, made)
-        return [answers[_ELEMENTS[item.kind], item.idnumber] for item in items]
+        results: dict[tuple[str, str], OperationResult] = {}
+        files = {element: self._plan_rows(element, items, results) for element in _ELEMENTS.values()}
+        for element, file_rows in files.items():
+            if file_rows:
+                await self._uploader.require_no_pending_file(element)
+        for element, file_rows in files.items():
+            await self._uploader.deliver(element, rows.ITEM_COLUMNS, file_rows)
+        return [results[_ELEMENTS[item.kind], item.idnumber] for item in items]
 
-    def _planned(
-        self, element: str, items: Sequence[HierarchyItem], answers: dict[tuple[str, str], Answer]
+    def _plan_rows(
+        self, element: str, items: Sequence[HierarchyItem], results: dict[tuple[str, str], OperationResult]
     ) -> list[rows.Row]:
         framework = self._frameworks[element]
-        wanted: dict[str, HierarchyItem] = {}
-        for item in map(tidy_item, items):
+        desired: dict[str, HierarchyItem] = {}
+        for item in map(normalise_item, items):
             if _ELEMENTS[item.kind] == element:
-                fault = item_fault(item) or self._fault(item, framework)
-                if fault:
-                    answers[element, item.idnumber] = Answer("rejected", fault)
+                error = validate_item(item) or self._validate(item, framework)
+                if error:
+                    results[element, item.idnumber] = OperationResult("rejected", error)
                 else:
-                    wanted[item.idnumber] = item
-        plan = plan_items(wanted, self._ship.items(element))
-        for key in wanted:
+                    desired[item.idnumber] = item
+        plan = plan_items(desired, self._uploader.items(element))
+        for key in desired:
             if key in plan.refused:
-                answers[element, key] = Answer("rejected", plan.refused[key])
+                results[element, key] = OperationResult("rejected", plan.refused[key])
             else:
-                later = key in plan.later
-                answers[element, key] = Answer("unknown", LATER_PARENT) if later else Answer("accepted")
+                is_deferred = key in plan.deferred
+                results[element, key] = OperationResult("unknown", LATER_PARENT) if is_deferred else OperationResult("accepted")
         return [rows.item_row(item, framework) for item in plan.order]
 
-    def _fault(self, item: HierarchyItem, framework: str) -> str:
+    def _validate(self, item: HierarchyItem, framework: str) -> str:
         if not framework:
             return "framework-missing"
-        return "" if rows.encodable(rows.item_row(item, framework), self._settings) else "encoding"
+        return "" if rows.is_encodable(rows.item_row(item, framework), self._settings) else "encoding"

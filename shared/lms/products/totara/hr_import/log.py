@@ -13,8 +13,8 @@ from itertools import groupby
 from typing import Final
 
 from shared.errors import LmsMisconfiguredError
-from shared.lms.products.totara.hr_import.state import Sent
-from shared.lms.writer_port import Answer
+from shared.lms.products.totara.hr_import.state import SentRow
+from shared.lms.writer_port import OperationResult
 
 COLUMNS: Final = ("id", "element", "logtype", "action", "info", "runid")
 
@@ -22,7 +22,7 @@ REFUSED: Final = "file-refused"
 ABORTED: Final = "hierarchy-aborted"
 NOT_IMPORTED: Final = "not-imported"
 
-_USER: Final = tuple(
+_USER_PATTERNS: Final = tuple(
     (re.compile(pattern), code)
     for pattern, code in (
         (r"^created user (?P<key>.+)$", ""),
@@ -47,7 +47,7 @@ _USER: Final = tuple(
 _JOB_KEY: Final = re.compile(r"job assignment '(?P<key>[^']*)'")
 """A manager's job assignment is named with a capital letter, or before the row's own."""
 
-_JOB: Final = tuple(
+_JOB_PATTERNS: Final = tuple(
     (re.compile(pattern), code)
     for pattern, code in (
         (r"^(Created|Updated|Deleted) job assignment ", ""),
@@ -73,7 +73,7 @@ _SKIPPED: Final = re.compile(r"Skipped (user|job assignment) '?(?P<key>[^' ]+)")
 
 
 @dataclass(frozen=True, slots=True)
-class Line:
+class LogLine:
     """One line of the log."""
 
     id: int
@@ -85,33 +85,33 @@ class Line:
 
 
 @dataclass(frozen=True, slots=True)
-class Run:
+class ImportRun:
     """The log lines of one run for one element."""
 
     element: str
-    lines: Sequence[Line]
+    lines: Sequence[LogLine]
 
     @property
-    def ended(self) -> bool:
+    def has_ended(self) -> bool:
         """Whether the run finished or could not start."""
         ends = ("HR Import finished", _IDLE)
         return any(line.info.startswith(ends) or line.action == "unknown" for line in self.lines)
 
     @property
-    def idle(self) -> bool:
+    def is_idle(self) -> bool:
         """Whether the run found no file to import."""
         return any(line.info.startswith(_IDLE) for line in self.lines)
 
 
-def read_log(content: bytes) -> list[Line]:
+def read_log(content: bytes) -> list[LogLine]:
     """Return the lines of a report in order. Raises LmsMisconfiguredError when it is not the report we need."""
     try:
         rows = list(csv.reader(io.StringIO(content.decode("utf-8-sig"), newline="")))
         header = [re.sub(r"[^a-z]", "", name.lower()) for name in rows[0]] if rows else []
-        places = [header.index(name) for name in COLUMNS]
-        found = [[row[place] for place in places] for row in rows[1:] if row]
+        indexes = [header.index(name) for name in COLUMNS]
+        records = [[row[index] for index in indexes] for row in rows[1:] if row]
         # The report writes levels with a capital; who set it up may have chosen another form for the others.
-        lines = [Line(int(one[0]), one[1].lower(), one[2].lower(), one[3].lower(), one[4], one[5]) for one in found]
+        lines = [LogLine(int(cells[0]), cells[1].lower(), cells[2].lower(), cells[3].lower(), cells[4], cells[5]) for cells in records]
     except (ValueError, IndexError, csv.Error):
         raise LmsMisconfiguredError(
             "the HR Import log report must be CSV in UTF-8 with the columns id, element, log type, action, info and "
@@ -120,33 +120,33 @@ def read_log(content: bytes) -> list[Line]:
     return sorted(lines, key=lambda line: line.id)
 
 
-def runs(lines: Sequence[Line], after: int) -> Iterator[Run]:
+def finished_runs(lines: Sequence[LogLine], after: int) -> Iterator[ImportRun]:
     """Yield the finished runs after a log id, in order, stopping at the first that is still running."""
     new = [line for line in lines if line.id > after]
-    grouped = [Run(key[1], list(group)) for key, group in groupby(new, key=lambda line: (line.run, line.element))]
-    for place, run in enumerate(grouped):
-        broken = any(other.element == run.element for other in grouped[place + 1 :])  # a later run has started
-        if not (run.ended or broken):
+    grouped = [ImportRun(key[1], list(group)) for key, group in groupby(new, key=lambda line: (line.run, line.element))]
+    for index, run in enumerate(grouped):
+        broken = any(other.element == run.element for other in grouped[index + 1 :])  # a later run has started
+        if not (run.has_ended or broken):
             return
         yield run
 
 
-def outcomes(run: Run, sent: Sequence[Sent]) -> dict[str, Answer] | None:
+def row_results(run: ImportRun, sent: Sequence[SentRow]) -> dict[str, OperationResult] | None:
     """Return the result of each row of a file by key, or None if the run imported another file.
 
     Unchanged rows have no log line, and nor do some rejected ones.
     """
-    whole = _whole_file(run)
-    if whole:
-        return {one.key: Answer("rejected", whole) for one in sent}
-    said = _said(run)
-    if said and not any(one.key in said for one in sent):
+    file_error = _file_error(run)
+    if file_error:
+        return {sent_row.key: OperationResult("rejected", file_error) for sent_row in sent}
+    logged = _logged_results(run)
+    if logged and not any(sent_row.key in logged for sent_row in sent):
         return None
-    silent = {True: Answer("applied"), False: Answer("rejected", NOT_IMPORTED)}
-    return {one.key: said.get(one.key, silent[one.quiet]) for one in sent}
+    silent = {True: OperationResult("applied"), False: OperationResult("rejected", NOT_IMPORTED)}
+    return {sent_row.key: logged.get(sent_row.key, silent[sent_row.quiet]) for sent_row in sent}
 
 
-def _whole_file(run: Run) -> str:
+def _file_error(run: ImportRun) -> str:
     for line in run.lines:
         if line.action == "unknown":
             return REFUSED
@@ -155,26 +155,26 @@ def _whole_file(run: Run) -> str:
     return ""
 
 
-def _said(run: Run) -> dict[str, Answer]:
+def _logged_results(run: ImportRun) -> dict[str, OperationResult]:
     """Return the logged results by key. A rejection or lost value overrides "created" for the same row."""
-    answers: dict[str, Answer] = {}
+    results: dict[str, OperationResult] = {}
     for line in run.lines:
-        key, code = _read(run.element, line)
-        if key and (code or key not in answers):
-            answers[key] = Answer("rejected", code) if code else Answer("applied")
-    return answers
+        key, code = _parse_line(run.element, line)
+        if key and (code or key not in results):
+            results[key] = OperationResult("rejected", code) if code else OperationResult("applied")
+    return results
 
 
-def _read(element: str, line: Line) -> tuple[str, str]:
+def _parse_line(element: str, line: LogLine) -> tuple[str, str]:
     """Return a line's row key and error code. The key is empty if no row can be identified."""
     if element in ("org", "pos"):
-        found = _ITEM.search(line.info)
-        return (found["key"], "") if found else ("", "")
-    for pattern, code in _JOB if element == "jobassignment" else _USER:
-        found = pattern.search(line.info)
-        if found and element == "user":
-            return found["key"], code
-        if found and (named := list(_JOB_KEY.finditer(line.info))):
+        match = _ITEM.search(line.info)
+        return (match["key"], "") if match else ("", "")
+    for pattern, code in _JOB_PATTERNS if element == "jobassignment" else _USER_PATTERNS:
+        match = pattern.search(line.info)
+        if match and element == "user":
+            return match["key"], code
+        if match and (named := list(_JOB_KEY.finditer(line.info))):
             return named[-1]["key"], code
-    found = _SKIPPED.search(line.info) if line.kind == "error" else None
-    return (found["key"], "refused") if found else ("", "")
+    match = _SKIPPED.search(line.info) if line.kind == "error" else None
+    return (match["key"], "refused") if match else ("", "")

@@ -13,7 +13,7 @@ LATER_EMAIL: Final = "email-later"
 LATER_MANAGER: Final = "manager-later"
 LATER_PARENT: Final = "parent-later"
 
-BETWEEN: Final = "no-mail.invalid"
+TEMPORARY_EMAIL_DOMAIN: Final = "no-mail.invalid"
 """The undeliverable domain of a temporary address used while two people swap e-mail addresses."""
 
 
@@ -21,38 +21,38 @@ BETWEEN: Final = "no-mail.invalid"
 class EmailPlan:
     """The accounts to send now by idnumber, and the idnumbers to resend later."""
 
-    now: Mapping[str, Account]
-    again: frozenset[str]
+    send_now: Mapping[str, Account]
+    resend: frozenset[str]
 
 
-def plan_emails(accounts: Mapping[str, Account], held: Mapping[str, str]) -> EmailPlan:
+def plan_emails(accounts: Mapping[str, Account], current_emails: Mapping[str, str]) -> EmailPlan:
     """Defer any account whose new e-mail address another row is giving up: both rows would be skipped.
 
     ``current_emails`` has the known addresses in the LMS. In a cycle, one account gets a temporary address.
     """
-    owner = {held[key].lower(): key for key in accounts if held.get(key)}
-    waits: dict[str, str] = {}
+    owner = {current_emails[key].lower(): key for key in accounts if current_emails.get(key)}
+    depends_on: dict[str, str] = {}
     for key, account in accounts.items():
         other = owner.get(account.email.lower(), key)
         if other != key and accounts[other].email.lower() != account.email.lower():
-            waits[key] = other
-    moved = {min(circle) for circle in _circles(waits)}
-    now = {key: account for key, account in accounts.items() if key not in waits}
-    now |= {key: replace(accounts[key], email=f"moved-{key.lower()}@{BETWEEN}") for key in moved}
-    return EmailPlan(now, frozenset(waits))
+            depends_on[key] = other
+    moved = {min(cycle) for cycle in _find_cycles(depends_on)}
+    send_now = {key: account for key, account in accounts.items() if key not in depends_on}
+    send_now |= {key: replace(accounts[key], email=f"moved-{key.lower()}@{TEMPORARY_EMAIL_DOMAIN}") for key in moved}
+    return EmailPlan(send_now, frozenset(depends_on))
 
 
-def taken_twice(accounts: Mapping[str, Account]) -> dict[str, str]:
+def find_duplicates(accounts: Mapping[str, Account]) -> dict[str, str]:
     """Return error codes for duplicate usernames and e-mail addresses, all of which HR Import would skip."""
     names: dict[str, str] = {}
     emails: dict[str, str] = {}
-    taken: dict[str, str] = {}
+    duplicates: dict[str, str] = {}
     for key, account in accounts.items():
         if names.setdefault(account.username.lower(), key) != key:
-            taken[key] = "username-taken"
+            duplicates[key] = "username-taken"
         elif emails.setdefault(account.email.lower(), key) != key:
-            taken[key] = "email-taken"
-    return taken
+            duplicates[key] = "email-taken"
+    return duplicates
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,11 +65,11 @@ class JobPlan:
 
 def plan_jobs(jobs: Mapping[str, JobAssignment]) -> JobPlan:
     """Break management cycles: two new rows that manage each other are both rejected."""
-    waits = {key: job.manager_job for key, job in jobs.items() if job.manager_job in jobs and job.manager_job != key}
-    unmanaged = {min(circle) for circle in _circles(waits)}
+    depends_on = {key: job.manager_job for key, job in jobs.items() if job.manager_job in jobs and job.manager_job != key}
+    unmanaged = {min(cycle) for cycle in _find_cycles(depends_on)}
     for key in unmanaged:
-        del waits[key]
-    return JobPlan([jobs[key] for key in _ordered(jobs, waits)], frozenset(unmanaged))
+        del depends_on[key]
+    return JobPlan([jobs[key] for key in _topological_order(jobs, depends_on)], frozenset(unmanaged))
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +78,7 @@ class ItemPlan:
 
     order: Sequence[HierarchyItem]
     refused: Mapping[str, str]
-    later: frozenset[str]
+    deferred: frozenset[str]
 
 
 def plan_items(items: Mapping[str, HierarchyItem], known: Mapping[str, bool]) -> ItemPlan:
@@ -87,39 +87,39 @@ def plan_items(items: Mapping[str, HierarchyItem], known: Mapping[str, bool]) ->
     ``known`` maps the items sent earlier to whether they are confirmed to exist.
     """
     refused: dict[str, str] = {}
-    later: set[str] = set()
-    waits = {key: item.parent for key, item in items.items() if item.parent in items}
-    for circle in _circles(waits):
-        refused |= dict.fromkeys(circle, "parent-circle")
-    for key in _ordered(items, {key: parent for key, parent in waits.items() if key not in refused}):
+    deferred: set[str] = set()
+    depends_on = {key: item.parent for key, item in items.items() if item.parent in items}
+    for cycle in _find_cycles(depends_on):
+        refused |= dict.fromkeys(cycle, "parent-circle")
+    for key in _topological_order(items, {key: parent for key, parent in depends_on.items() if key not in refused}):
         parent = items[key].parent
         if key in refused or not parent:
             continue
         if parent in refused or (parent not in items and parent not in known):
             refused[key] = "parent-unknown"
-        elif parent in later or (parent not in items and not known[parent]):
-            later.add(key)
-    order = [items[key] for key in _ordered(items, waits) if key not in refused and key not in later]
-    return ItemPlan(order, refused, frozenset(later))
+        elif parent in deferred or (parent not in items and not known[parent]):
+            deferred.add(key)
+    order = [items[key] for key in _topological_order(items, depends_on) if key not in refused and key not in deferred]
+    return ItemPlan(order, refused, frozenset(deferred))
 
 
-def _circles(waits: Mapping[str, str]) -> list[set[str]]:
+def _find_cycles(depends_on: Mapping[str, str]) -> list[set[str]]:
     """Return the cycles in a graph where each key depends on one other."""
-    found: list[set[str]] = []
-    settled: set[str] = set()
-    for start in waits:
+    cycles: list[set[str]] = []
+    visited: set[str] = set()
+    for start in depends_on:
         path: list[str] = []
         key = start
-        while key in waits and key not in settled and key not in path:
+        while key in depends_on and key not in visited and key not in path:
             path.append(key)
-            key = waits[key]
+            key = depends_on[key]
         if key in path:
-            found.append(set(path[path.index(key) :]))
-        settled.update(path)
-    return found
+            cycles.append(set(path[path.index(key) :]))
+        visited.update(path)
+    return cycles
 
 
-def _ordered(keys: Mapping[str, object], waits: Mapping[str, str]) -> list[str]:
+def _topological_order(keys: Mapping[str, object], depends_on: Mapping[str, str]) -> list[str]:
     """Return the keys with dependencies first, except within cycles."""
     order: dict[str, None] = {}
     for start in keys:
@@ -127,6 +127,6 @@ def _ordered(keys: Mapping[str, object], waits: Mapping[str, str]) -> list[str]:
         key: str | None = start
         while key is not None and key not in order and key not in path:
             path.append(key)
-            key = waits.get(key)
+            key = depends_on.get(key)
         order |= dict.fromkeys(reversed(path))
     return list(order)

@@ -47,8 +47,8 @@ def account_row(account: Account, settings: HrImportSettings) -> Row:
     }
     if settings.delete_mode == "keep":
         row["suspended"] = "1" if account.suspended else ""
-    for one in account.fields:
-        row[f"customfield_{one.name}"] = day(one.value, settings) if one.kind == "date" else one.value
+    for profile_field in account.fields:
+        row[f"customfield_{profile_field.name}"] = format_date(profile_field.value, settings) if profile_field.kind == "date" else profile_field.value
     return row
 
 
@@ -66,8 +66,8 @@ def job_row(job: JobAssignment, settings: HrImportSettings, *, removed: bool = F
         "useridnumber": job.account,
         "deleted": "0",
         "fullname": job.full_name,
-        "startdate": day(job.start, settings),
-        "enddate": day(job.end, settings),
+        "startdate": format_date(job.start, settings),
+        "enddate": format_date(job.end, settings),
         "orgidnumber": job.organisation,
         "posidnumber": job.position,
     }
@@ -108,7 +108,7 @@ def job_columns(settings: HrImportSettings) -> list[str]:
     return [*JOB_COLUMNS, manager_job_column(settings)]
 
 
-def encodable(row: Mapping[str, str], settings: HrImportSettings) -> bool:
+def is_encodable(row: Mapping[str, str], settings: HrImportSettings) -> bool:
     """Whether a row fits the source's encoding. HR Import silently drops other characters."""
     try:
         "".join(row.values()).encode(settings.encoding)
@@ -117,7 +117,7 @@ def encodable(row: Mapping[str, str], settings: HrImportSettings) -> bool:
     return True
 
 
-def written(columns: Sequence[str], rows: Iterable[Mapping[str, str]], settings: HrImportSettings) -> bytes:
+def render_csv(columns: Sequence[str], rows: Iterable[Mapping[str, str]], settings: HrImportSettings) -> bytes:
     """Render a CSV file. Columns missing from a row are empty."""
     text = io.StringIO(newline="")
     writer = csv.writer(text, delimiter=settings.delimiter, lineterminator="\n")
@@ -126,6 +126,6 @@ def written(columns: Sequence[str], rows: Iterable[Mapping[str, str]], settings:
     return text.getvalue().encode(settings.encoding)
 
 
-def day(iso: str, settings: HrImportSettings) -> str:
+def format_date(iso: str, settings: HrImportSettings) -> str:
     """Return a day in the site's format; empty stays empty."""
     return date.fromisoformat(iso).strftime(_STRFTIME[settings.date_format]) if iso else ""

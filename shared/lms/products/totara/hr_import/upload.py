@@ -5,12 +5,12 @@ from typing import Final, Literal
 
 from shared.clock import Clock
 from shared.errors import BridgeError, LmsBusyError
-from shared.lms.products.totara.drop_folder import FileSlot
+from shared.lms.products.totara.drop_folder import DropFolder
 from shared.lms.products.totara.hr_import import log, rows
 from shared.lms.products.totara.hr_import.rows import FORCED, Row
-from shared.lms.products.totara.hr_import.state import Heard, Memory, Sent
+from shared.lms.products.totara.hr_import.state import LoggedResult, ImportState, SentRow
 from shared.lms.products.totara.settings import HrImportSettings
-from shared.lms.writer_port import Answer, Finding, News
+from shared.lms.writer_port import OperationResult, Finding, DeferredResult
 
 ELEMENTS: Final = ("org", "pos", "user", "jobassignment")
 
@@ -21,137 +21,137 @@ _KINDS: Final[dict[str, Literal["account", "job", "hierarchy"]]] = {
     "pos": "hierarchy",
 }
 
-DELETES: Final = Finding(
+DELETE_MODE_FINDING: Final = Finding(
     "delete-mode",
     "HR Import deletes users in place of suspending them: set the user element's delete action to 'Suspend internal "
     "user' and start 'outbound' again, or set it to 'Keep' and 'hr_import.delete_mode' to keep.",
 )
 
 
-class Shipper:
+class ImportUploader:
     """Delivers files to one drop folder and follows its log."""
 
-    def __init__(self, slot: FileSlot, settings: HrImportSettings, clock: Clock, memory: Memory) -> None:
-        self._slot = slot
+    def __init__(self, drop_folder: DropFolder, settings: HrImportSettings, clock: Clock, state: ImportState) -> None:
+        self._drop_folder = drop_folder
         self._settings = settings
         self._clock = clock
-        self._memory = memory
-        self._returned = 0
+        self._state = state
+        self._returned_count = 0
 
     def items(self, element: str) -> Mapping[str, bool]:
         """Return organisations or positions sent so far by idnumber, and whether they are known to be there."""
-        return self._memory.items(element)
+        return self._state.items(element)
 
     async def check(self) -> list[Finding]:
         """Check the folder and read the log."""
-        await self._slot.pending("user.csv")
-        await self._listen()
-        return [DELETES] if self._memory.deletes and self._settings.delete_mode == "suspend" else []
+        await self._drop_folder.is_pending("user.csv")
+        await self._read_log()
+        return [DELETE_MODE_FINDING] if self._state.has_deleted_users and self._settings.delete_mode == "suspend" else []
 
-    async def news(self) -> list[News]:
+    async def fetch_deferred_results(self) -> list[DeferredResult]:
         """Read the log and return the unacknowledged results."""
-        await self._listen()
-        heard = self._memory.heard
-        self._returned = len(heard)
-        there = self._memory.items("user")
+        await self._read_log()
+        results = self._state.heard
+        self._returned_count = len(results)
+        existing = self._state.items("user")
         return [
-            News(_KINDS[one.element], one.key, Answer(one.status, one.code, there=there.get(one.key, False)))
-            for one in heard
+            DeferredResult(_KINDS[entry.element], entry.key, OperationResult(entry.status, entry.code, account_exists=existing.get(entry.key, False)))
+            for entry in results
         ]
 
-    async def noted(self) -> None:
+    async def acknowledge_results(self) -> None:
         """Discard the results that were returned last."""
-        if not self._returned:
+        if not self._returned_count:
             return
-        self._memory.heard = self._memory.heard[self._returned :]
-        self._returned = 0
-        await self._memory.keep()
+        self._state.heard = self._state.heard[self._returned_count :]
+        self._returned_count = 0
+        await self._state.flush()
 
-    async def users(self, wanted: Iterable[Row], *, forced: bool = False, unheard: Collection[str] = ()) -> None:
+    async def deliver_users(self, new_rows: Iterable[Row], *, forced: bool = False, untracked: Collection[str] = ()) -> None:
         """Deliver ``user.csv`` unless it is empty. ``untracked`` rows get no results, because they will be resent."""
-        made = list(wanted)
-        await self.place("user", rows.user_columns(made, self._settings), made, forced=forced, unheard=unheard)
+        file_rows = list(new_rows)
+        await self.deliver("user", rows.user_columns(file_rows, self._settings), file_rows, forced=forced, untracked=untracked)
 
-    async def jobs(self, wanted: Iterable[Row], *, unheard: Collection[str] = ()) -> None:
+    async def deliver_jobs(self, new_rows: Iterable[Row], *, untracked: Collection[str] = ()) -> None:
         """Deliver ``jobassignment.csv`` unless it is empty."""
-        await self.place("jobassignment", rows.job_columns(self._settings), list(wanted), unheard=unheard)
+        await self.deliver("jobassignment", rows.job_columns(self._settings), list(new_rows), untracked=untracked)
 
-    async def free(self, element: str) -> None:
+    async def require_no_pending_file(self, element: str) -> None:
         """Raise LmsBusyError while a file of this kind waits to be imported."""
-        if await self._slot.pending(f"{element}.csv"):
+        if await self._drop_folder.is_pending(f"{element}.csv"):
             raise LmsBusyError(f"'{element}.csv' still waits to be imported; another would overwrite it")
 
-    async def place(
+    async def deliver(
         self,
         element: str,
         columns: Sequence[str],
-        wanted: Sequence[Row],
+        new_rows: Sequence[Row],
         *,
         forced: bool = False,
-        unheard: Collection[str] = (),
+        untracked: Collection[str] = (),
     ) -> None:
         """Deliver a file. Raises LmsBusyError while one of its kind is pending."""
-        if not wanted:
+        if not new_rows:
             return
-        await self.free(element)
-        await self._listen()  # anything already in the log is not about this file
+        await self.require_no_pending_file(element)
+        await self._read_log()  # anything already in the log is not about this file
         now = int(self._clock.now().timestamp())
-        sent: list[Sent] = []
-        made: list[Row] = []
-        for row in wanted:
+        sent: list[SentRow] = []
+        file_rows: list[Row] = []
+        for row in new_rows:
             cells = [f"{name}={row[name]}" for name in sorted(row)]
-            modified, repeated = self._memory.modified(element, row["idnumber"], cells, now)
-            made.append(row | {"timemodified": FORCED if forced else str(modified)})
-            if row["idnumber"] not in unheard:
-                sent.append(Sent(row["idnumber"], quiet=row["deleted"] == "1" or (repeated and not forced)))
-        waiting = self._memory.sent(element)
-        self._memory.note_sent(element, [*waiting, sent] if sent else waiting)
-        await self._memory.keep()  # persist first: an unrecorded file would never get results
+            modified, repeated = self._state.assign_modified_time(element, row["idnumber"], cells, now)
+            file_rows.append(row | {"timemodified": FORCED if forced else str(modified)})
+            if row["idnumber"] not in untracked:
+                sent.append(SentRow(row["idnumber"], quiet=row["deleted"] == "1" or (repeated and not forced)))
+        pending = self._state.pending_files(element)
+        self._state.set_pending_files(element, [*pending, sent] if sent else pending)
+        await self._state.flush()  # persist first: an unrecorded file would never get results
         try:
-            await self._slot.place(f"{element}.csv", rows.written(columns, made, self._settings))
+            await self._drop_folder.deliver(f"{element}.csv", rows.render_csv(columns, file_rows, self._settings))
         except BridgeError:
-            self._memory.note_sent(element, waiting)
-            await self._memory.keep()
+            self._state.set_pending_files(element, pending)
+            await self._state.flush()
             raise
         if element in ("org", "pos"):
             known = self.items(element)
-            for one in sent:
-                self._memory.note_item(element, one.key, there=known.get(one.key, not self._settings.log))
-            await self._memory.keep()
+            for entry in sent:
+                self._state.record_item(element, entry.key, exists=known.get(entry.key, not self._settings.log))
+            await self._state.flush()
 
-    async def _listen(self) -> None:
+    async def _read_log(self) -> None:
         if not self._settings.log:
             return
-        content = await self._slot.report(self._settings.log)
+        content = await self._drop_folder.read_report(self._settings.log)
         if content is None:
             return
-        for run in log.runs(log.read_log(content), self._memory.last_log_id):
-            self._hear(run)
-            self._memory.last_log_id = run.lines[-1].id
-        await self._memory.keep()
+        for run in log.finished_runs(log.read_log(content), self._state.last_log_id):
+            self._process_run(run)
+            self._state.last_log_id = run.lines[-1].id
+        await self._state.flush()
 
-    def _hear(self, run: log.Run) -> None:
-        if run.idle:
+    def _process_run(self, run: log.ImportRun) -> None:
+        if run.is_idle:
             return
-        waiting = self._memory.sent(run.element)
-        for place, sent in enumerate(waiting):
-            known = log.outcomes(run, sent)
+        pending = self._state.pending_files(run.element)
+        for index, sent in enumerate(pending):
+            known = log.row_results(run, sent)
             if known is None:
                 continue
             # Files are imported in order, so any earlier one was never delivered.
-            self._memory.note_sent(run.element, waiting[place + 1 :])
-            for key, answer in known.items():
-                self._note(run.element, key, answer)
-            said = [Heard(run.element, key, answer.status, answer.code) for key, answer in known.items()]
-            self._memory.heard = [*self._memory.heard, *said]
+            self._state.set_pending_files(run.element, pending[index + 1 :])
+            for key, result in known.items():
+                self._record_result(run.element, key, result)
+            logged = [LoggedResult(run.element, key, result.status, result.code) for key, result in known.items()]
+            self._state.heard = [*self._state.heard, *logged]
             return
 
-    def _note(self, element: str, key: str, answer: Answer) -> None:
-        if answer.code == "account-deleted":
-            self._memory.note_deletion()
-        if answer.status == "rejected":
-            self._memory.drop_row(element, key)
-        if element != "jobassignment" and answer.status == "applied":
-            self._memory.note_item(element, key, there=True)
+    def _record_result(self, element: str, key: str, result: OperationResult) -> None:
+        if result.code == "account-deleted":
+            self._state.record_deletion()
+        if result.status == "rejected":
+            self._state.drop_row(element, key)
+        if element != "jobassignment" and result.status == "applied":
+            self._state.record_item(element, key, exists=True)
         elif element in ("org", "pos") and not self.items(element).get(key):
-            self._memory.drop_item(element, key)
+            self._state.drop_item(element, key)

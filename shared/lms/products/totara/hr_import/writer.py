@@ -10,38 +10,38 @@ from dataclasses import replace
 from typing import Final
 
 from shared.clock import Clock
-from shared.lms.products.totara.drop_folder import FileSlot
+from shared.lms.products.totara.drop_folder import DropFolder
 from shared.lms.products.totara.hr_import import rows
-from shared.lms.products.totara.hr_import.hierarchy import HierarchyFiles
-from shared.lms.products.totara.hr_import.plan import LATER_EMAIL, LATER_MANAGER, plan_emails, plan_jobs, taken_twice
-from shared.lms.products.totara.hr_import.state import Memory
-from shared.lms.products.totara.hr_import.upload import Shipper
+from shared.lms.products.totara.hr_import.hierarchy import HierarchyWriter
+from shared.lms.products.totara.hr_import.plan import LATER_EMAIL, LATER_MANAGER, plan_emails, plan_jobs, find_duplicates
+from shared.lms.products.totara.hr_import.state import ImportState
+from shared.lms.products.totara.hr_import.upload import ImportUploader
 from shared.lms.products.totara.rules import (
     NOT_BY_THIS_DRIVER,
-    account_fault,
-    job_fault,
-    text_fault,
-    tidy_account,
-    tidy_job,
+    validate_account,
+    validate_job,
+    validate_text,
+    normalise_account,
+    normalise_job,
 )
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.writer_port import (
     Account,
-    Answer,
+    OperationResult,
     Candidate,
     Finding,
     HierarchyItem,
     JobAssignment,
-    News,
-    Sought,
+    DeferredResult,
+    AccountSearchCriteria,
 )
 
-SETTLING: Final = 900.0
+RESEND_DELAY_SECONDS: Final = 900.0
 """Seconds after which a row that had to wait for another is sent again, if the folder is free by then."""
 
-ACCEPTED: Final = Answer("accepted")
+ACCEPTED: Final = OperationResult("accepted")
 
-Held = Callable[[str], Awaitable[Account | None]]
+AccountLookup = Callable[[str], Awaitable[Account | None]]
 
 
 class HrImport:
@@ -51,143 +51,143 @@ class HrImport:
     row, as does suspending through the column ``suspended``.
     """
 
-    settling: float = SETTLING
+    commit_delay_seconds: float = RESEND_DELAY_SECONDS
 
     def __init__(
         self,
         settings: TotaraSiteSettings,
-        slot: FileSlot,
+        drop_folder: DropFolder,
         clock: Clock,
         *,
-        memory: Memory | None = None,
-        held: Held | None = None,
+        state: ImportState | None = None,
+        get_account: AccountLookup | None = None,
     ) -> None:
         self._settings = settings.hr_import
-        self._ship = Shipper(slot, settings.hr_import, clock, memory or Memory())
-        self._hierarchy = HierarchyFiles(self._ship, settings.hr_import)
-        self._held = held
+        self._uploader = ImportUploader(drop_folder, settings.hr_import, clock, state or ImportState())
+        self._hierarchy = HierarchyWriter(self._uploader, settings.hr_import)
+        self._get_account = get_account
         self._accounts: dict[str, Account] = {}
 
     async def check(self) -> list[Finding]:
         """Check that the folder is reachable and that the site handles rows as expected."""
-        return await self._ship.check()
+        return await self._uploader.check()
 
-    async def news(self) -> list[News]:
+    async def fetch_deferred_results(self) -> list[DeferredResult]:
         """Return the logged results, repeating them until they are acknowledged."""
-        return await self._ship.news()
+        return await self._uploader.fetch_deferred_results()
 
-    async def noted(self) -> None:
+    async def acknowledge_results(self) -> None:
         """Forget what was returned last."""
-        await self._ship.noted()
+        await self._uploader.acknowledge_results()
 
     async def close(self) -> None:
         """Do nothing: there are no connections."""
 
-    async def ensure_account(self, accounts: Sequence[Account]) -> list[Answer]:
+    async def ensure_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         """Write rows that create accounts or bring them to these values."""
         return await self._write(accounts, forced=False)
 
-    async def update_account(self, accounts: Sequence[Account]) -> list[Answer]:
+    async def update_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         """Write rows that change accounts: the same rows."""
         return await self._write(accounts, forced=False)
 
-    async def suspend(self, idnumbers: Sequence[str]) -> list[Answer]:
+    async def suspend(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Write rows that suspend."""
         if self._settings.delete_mode == "suspend":
-            good = {one: rows.suspended_row(one) for one in idnumbers if not text_fault(one, 255, needed=True)}
-            await self._ship.users(good.values())
-            return [ACCEPTED if one in good else Answer("rejected", "idnumber-invalid") for one in idnumbers]
-        return await self._whole(idnumbers, suspended=True)
+            valid = {idnumber: rows.suspended_row(idnumber) for idnumber in idnumbers if not validate_text(idnumber, 255, required=True)}
+            await self._uploader.deliver_users(valid.values())
+            return [ACCEPTED if idnumber in valid else OperationResult("rejected", "idnumber-invalid") for idnumber in idnumbers]
+        return await self._write_suspension_rows(idnumbers, suspended=True)
 
-    async def reactivate(self, idnumbers: Sequence[str]) -> list[Answer]:
+    async def reactivate(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Write rows that reactivate accounts, regardless of the modification time in the LMS."""
-        return await self._whole(idnumbers, suspended=False)
+        return await self._write_suspension_rows(idnumbers, suspended=False)
 
     async def find_account(self, idnumber: str) -> Candidate | None:
         """Return None: a folder cannot be queried."""
         del idnumber
         return None
 
-    async def candidates(self, sought: Sequence[Sought]) -> list[list[Candidate]]:
+    async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
         """Return no candidates: a folder cannot be queried."""
         return [[] for _ in sought]
 
-    async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> Answer:
+    async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
         """Refuse: HR Import finds accounts by idnumber and would make a second one."""
         del lms_id, idnumber, instead_of
-        return Answer("rejected", NOT_BY_THIS_DRIVER)
+        return OperationResult("rejected", NOT_BY_THIS_DRIVER)
 
-    async def put_hierarchy(self, items: Sequence[HierarchyItem]) -> list[Answer]:
+    async def put_hierarchy(self, items: Sequence[HierarchyItem]) -> list[OperationResult]:
         """Write ``org.csv`` and ``pos.csv``."""
         return await self._hierarchy.put(items)
 
-    async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[Answer]:
+    async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
         """Write rows that create job assignments or bring them to these values."""
-        jobs = [tidy_job(job) for job in jobs]
-        faults = [job_fault(job) for job in jobs]
+        jobs = [normalise_job(job) for job in jobs]
+        errors = [validate_job(job) for job in jobs]
         owners: dict[str, str] = {}
-        wanted: dict[str, JobAssignment] = {}
-        for place, job in enumerate(jobs):
-            if not faults[place] and owners.setdefault(job.idnumber, job.account) != job.account:
-                faults[place] = "job-taken"  # HR Import takes one person's for the other's
-            if not faults[place] and not rows.encodable(rows.job_row(job, self._settings), self._settings):
-                faults[place] = "encoding"
-            if not faults[place]:
-                wanted[job.idnumber] = job
-        plan = plan_jobs(wanted)
-        await self._ship.jobs(
+        desired: dict[str, JobAssignment] = {}
+        for index, job in enumerate(jobs):
+            if not errors[index] and owners.setdefault(job.idnumber, job.account) != job.account:
+                errors[index] = "job-taken"  # HR Import takes one person's for the other's
+            if not errors[index] and not rows.is_encodable(rows.job_row(job, self._settings), self._settings):
+                errors[index] = "encoding"
+            if not errors[index]:
+                desired[job.idnumber] = job
+        plan = plan_jobs(desired)
+        await self._uploader.deliver_jobs(
             (rows.job_row(job, self._settings, managed=job.idnumber not in plan.unmanaged) for job in plan.order),
-            unheard=plan.unmanaged,
+            untracked=plan.unmanaged,
         )
-        later = Answer("unknown", LATER_MANAGER)
+        deferred = OperationResult("unknown", LATER_MANAGER)
         return [
-            Answer("rejected", fault) if fault else later if job.idnumber in plan.unmanaged else ACCEPTED
-            for job, fault in zip(jobs, faults, strict=True)
+            OperationResult("rejected", error) if error else deferred if job.idnumber in plan.unmanaged else ACCEPTED
+            for job, error in zip(jobs, errors, strict=True)
         ]
 
-    async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[Answer]:
+    async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
         """Write rows that remove job assignments."""
-        faults = [job_fault(replace(job, start="", end="", full_name="-", manager="")) for job in jobs]
-        good = {job.idnumber: job for job, fault in zip(jobs, faults, strict=True) if not fault}
-        await self._ship.jobs(rows.job_row(job, self._settings, removed=True) for job in good.values())
-        return [Answer("rejected", fault) if fault else ACCEPTED for fault in faults]
+        errors = [validate_job(replace(job, start="", end="", full_name="-", manager="")) for job in jobs]
+        valid = {job.idnumber: job for job, error in zip(jobs, errors, strict=True) if not error}
+        await self._uploader.deliver_jobs(rows.job_row(job, self._settings, removed=True) for job in valid.values())
+        return [OperationResult("rejected", error) if error else ACCEPTED for error in errors]
 
-    async def _whole(self, idnumbers: Sequence[str], *, suspended: bool) -> list[Answer]:
-        known = {idnumber: await self._last(idnumber) for idnumber in dict.fromkeys(idnumbers)}
-        found = [replace(account, suspended=suspended) for account in known.values() if account is not None]
-        answers = dict(
-            zip((one.idnumber for one in found), await self._write(found, forced=not suspended), strict=True)
+    async def _write_suspension_rows(self, idnumbers: Sequence[str], *, suspended: bool) -> list[OperationResult]:
+        known = {idnumber: await self._last_sent(idnumber) for idnumber in dict.fromkeys(idnumbers)}
+        accounts = [replace(account, suspended=suspended) for account in known.values() if account is not None]
+        results = dict(
+            zip((item.idnumber for item in accounts), await self._write(accounts, forced=not suspended), strict=True)
         )
-        return [answers.get(idnumber, Answer("rejected", "account-not-known")) for idnumber in idnumbers]
+        return [results.get(idnumber, OperationResult("rejected", "account-not-known")) for idnumber in idnumbers]
 
-    async def _last(self, idnumber: str) -> Account | None:
-        mine = self._accounts.get(idnumber)
-        return mine or (await self._held(idnumber) if self._held else None)
+    async def _last_sent(self, idnumber: str) -> Account | None:
+        cached = self._accounts.get(idnumber)
+        return cached or (await self._get_account(idnumber) if self._get_account else None)
 
-    async def _write(self, accounts: Iterable[Account], *, forced: bool) -> list[Answer]:
-        accounts = [tidy_account(account) for account in accounts]
-        faults = [self._fault(account) for account in accounts]
-        wanted = {one.idnumber: one for one, fault in zip(accounts, faults, strict=True) if not fault}
-        taken = taken_twice(wanted)
-        wanted = {key: account for key, account in wanted.items() if key not in taken}
-        last = {key: await self._last(key) for key in wanted}
-        plan = plan_emails(wanted, {key: one.email for key, one in last.items() if one is not None})
-        opened = forced and self._settings.delete_mode == "keep"
-        made = [rows.account_row(account, self._settings) for account in plan.now.values()]
-        made = [row | {"suspended": "0"} if opened else row for row in made]
-        await self._ship.users(made, forced=forced, unheard=plan.again)
-        self._accounts |= plan.now
-        answers: list[Answer] = []
-        for account, fault in zip(accounts, faults, strict=True):
-            if fault or account.idnumber in taken:
-                answers.append(Answer("rejected", fault or taken[account.idnumber]))
-            elif account.idnumber in plan.again:
-                answers.append(Answer("unknown", LATER_EMAIL))
+    async def _write(self, accounts: Iterable[Account], *, forced: bool) -> list[OperationResult]:
+        accounts = [normalise_account(account) for account in accounts]
+        errors = [self._validate(account) for account in accounts]
+        desired = {item.idnumber: item for item, error in zip(accounts, errors, strict=True) if not error}
+        duplicates = find_duplicates(desired)
+        desired = {key: account for key, account in desired.items() if key not in duplicates}
+        last = {key: await self._last_sent(key) for key in desired}
+        plan = plan_emails(desired, {key: item.email for key, item in last.items() if item is not None})
+        reactivates = forced and self._settings.delete_mode == "keep"
+        file_rows = [rows.account_row(account, self._settings) for account in plan.send_now.values()]
+        file_rows = [row | {"suspended": "0"} if reactivates else row for row in file_rows]
+        await self._uploader.deliver_users(file_rows, forced=forced, untracked=plan.resend)
+        self._accounts |= plan.send_now
+        results: list[OperationResult] = []
+        for account, error in zip(accounts, errors, strict=True):
+            if error or account.idnumber in duplicates:
+                results.append(OperationResult("rejected", error or duplicates[account.idnumber]))
+            elif account.idnumber in plan.resend:
+                results.append(OperationResult("unknown", LATER_EMAIL))
             else:
-                answers.append(ACCEPTED)
-        return answers
+                results.append(ACCEPTED)
+        return results
 
-    def _fault(self, account: Account) -> str:
-        if fault := account_fault(account):
-            return fault
-        return "" if rows.encodable(rows.account_row(account, self._settings), self._settings) else "encoding"
+    def _validate(self, account: Account) -> str:
+        if error := validate_account(account):
+            return error
+        return "" if rows.is_encodable(rows.account_row(account, self._settings), self._settings) else "encoding"

@@ -11,11 +11,11 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from sandbox.totara.certifications.file import UploadSettings
-from sandbox.totara.certifications.rules import METHODS, Terms, recertified
+from sandbox.totara.certifications.rules import METHODS, RenewalTerms, calculate_renewal
 from sandbox.totara.site import SandboxTotara
-from services.competency.renewal.periods import instant, midnight
-from services.competency.renewal.predict import Action, Held, Upload, after_learner, after_upload, hourly
-from services.competency.renewal.totara import Renewal, dates
+from services.competency.renewal.periods import to_utc, midnight
+from services.competency.renewal.predict import UploadAction, TotaraCertificationState, UploadRow, after_learner, after_upload, after_hourly_task
+from services.competency.renewal.totara import RenewalRules, calculate_dates
 
 LONDON = ZoneInfo("Europe/London")
 METHOD = st.sampled_from(["completion", "expiry", "fixed"])
@@ -23,7 +23,7 @@ PERIOD = st.builds("{} {}".format, st.integers(1, 30), st.sampled_from(["month",
     "{} year".format, st.integers(1, 4)
 )
 DAYS = st.dates(date(2018, 1, 1), date(2032, 1, 1))
-MOMENTS = st.datetimes(datetime(2018, 1, 1), datetime(2032, 1, 1)).map(lambda one: instant(one.replace(microsecond=0)))  # noqa: DTZ001
+MOMENTS = st.datetimes(datetime(2018, 1, 1), datetime(2032, 1, 1)).map(lambda one: to_utc(one.replace(microsecond=0)))  # noqa: DTZ001
 
 
 @dataclass(frozen=True)
@@ -73,9 +73,9 @@ def test_both_count_the_same_dates(
     expires: datetime | None,
     due: datetime | None,
 ) -> None:
-    ours = dates(Renewal.parse(method, active, window, minimum), completed, expires, due)
+    ours = calculate_dates(RenewalRules.parse(method, active, window, minimum), completed, expires, due)
     seconds = [int(one.timestamp()) if one else 0 for one in (completed, expires, due)]
-    theirs = recertified(Terms(METHODS[method], active, minimum, window, LONDON), *seconds)
+    theirs = calculate_renewal(RenewalTerms(METHODS[method], active, minimum, window, LONDON), *seconds)
     assert theirs == (int(ours.expires.timestamp()), int(ours.window_opens.timestamp()))
 
 
@@ -124,15 +124,15 @@ class Theirs:
         return (row["state"].replace(" ", "-"), *(row[name] for name in names), history)
 
 
-def ours(held: Held, renewal: Renewal, act: Act) -> Held:
+def ours(held: TotaraCertificationState, renewal: RenewalRules, act: Act) -> TotaraCertificationState:
     match act:
         case Uploaded():
-            row = Upload(Action(act.action), midnight(act.day), midnight(act.due) if act.due else None)
-            return after_upload(held, renewal, row).held
+            row = UploadRow(UploadAction(act.action), midnight(act.day), midnight(act.due) if act.due else None)
+            return after_upload(held, renewal, row).record
         case Learnt():
-            return after_learner(held, renewal, act.at).held
+            return after_learner(held, renewal, act.at).record
         case Hour():
-            return hourly(held, act.at)[0]
+            return after_hourly_task(held, act.at)[0]
         case Extended():
             if held.expires is None:
                 return held
@@ -146,7 +146,7 @@ def as_seconds(moment: datetime | None) -> int:
     return int(moment.timestamp()) if moment else 0
 
 
-def ours_stands(held: Held) -> tuple[object, ...]:
+def ours_stands(held: TotaraCertificationState) -> tuple[object, ...]:
     history = frozenset((as_seconds(done), as_seconds(ends)) for done, ends in held.history)
     moments = (held.completed, held.expires, held.window_opens, held.baseline, held.due)
     return (str(held.state), *map(as_seconds, moments), history)
@@ -163,9 +163,9 @@ def test_whatever_happens_to_a_person_both_hold_the_same(
     site: Theirs, method: str, periods: tuple[str, str, str], acts: list[Act]
 ) -> None:
     active, window, minimum = periods
-    renewal = Renewal.parse(method, active, window, minimum)
+    renewal = RenewalRules.parse(method, active, window, minimum)
     site.begin(method, periods)
-    held = Held()
+    held = TotaraCertificationState()
     for act in acts:
         site.act(act)
         held = ours(held, renewal, act)

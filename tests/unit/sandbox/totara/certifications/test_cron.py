@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from sandbox.totara.certifications.file import UploadSettings
-from sandbox.totara.certifications.rules import METHODS, Terms, UnusableSettingsError, recertified
+from sandbox.totara.certifications.rules import METHODS, RenewalTerms, UnusableSettingsError, calculate_renewal
 from sandbox.totara.site import SandboxTotara
 from shared.lms.files import load_lms_profile, read_completions
 
@@ -87,15 +87,15 @@ def site(tmp_path: Path) -> Site:
 def test_the_product_s_own_vectors_hold_and_the_least_time_is_enough(
     method: str, expires: str, completed: str, due: str, window: str, new: str, opens: str
 ) -> None:
-    terms = Terms(METHODS[method], "1 year", "6 month" if method == "fixed" else "", window, LONDON)
-    found = recertified(terms, seconds(completed), seconds(expires), seconds(due))
+    terms = RenewalTerms(METHODS[method], "1 year", "6 month" if method == "fixed" else "", window, LONDON)
+    found = calculate_renewal(terms, seconds(completed), seconds(expires), seconds(due))
     assert tuple(map(shown, found)) == (new, opens)
 
 
 def test_a_fixed_date_that_takes_for_ever_to_find_is_refused() -> None:
-    terms = Terms(METHODS["fixed"], "1 day", "1 day", "1 day", LONDON)
+    terms = RenewalTerms(METHODS["fixed"], "1 day", "1 day", "1 day", LONDON)
     with pytest.raises(UnusableSettingsError):
-        recertified(terms, seconds("2026-01-01"), seconds("1980-01-01"), 0)
+        calculate_renewal(terms, seconds("2026-01-01"), seconds("1980-01-01"), 0)
 
 
 def test_opening_a_window_copies_to_the_history_and_leaves_the_record_as_it_was(site: Site) -> None:

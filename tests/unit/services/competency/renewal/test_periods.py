@@ -6,12 +6,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.renewal.periods import MonthRule, Period, Unit, instant, midnight, minus, plus, uk_day
+from services.competency.renewal.periods import MonthRule, Period, PeriodUnit, to_utc, midnight, subtract_period, add_period, uk_day
 from shared.clock import LONDON
 from shared.errors import ConfigurationError
 
 DAYS = st.dates(date(1990, 1, 1), date(2080, 12, 31))
-PERIODS = st.builds(Period, st.integers(1, 60), st.sampled_from(Unit))
+PERIODS = st.builds(Period, st.integers(1, 60), st.sampled_from(PeriodUnit))
 
 
 def period(text: str) -> Period:
@@ -36,7 +36,7 @@ def period(text: str) -> Period:
 )
 def test_a_period_added_as_php_does_runs_over_the_end_of_the_month(day: str, added: str, reached: str) -> None:
     start = midnight(date.fromisoformat(day))
-    assert uk_day(plus(start, period(added))) == date.fromisoformat(reached)
+    assert uk_day(add_period(start, period(added))) == date.fromisoformat(reached)
 
 
 @pytest.mark.parametrize(
@@ -50,19 +50,19 @@ def test_a_period_added_as_php_does_runs_over_the_end_of_the_month(day: str, add
 )
 def test_a_period_taken_away_as_php_does_runs_over_as_well(day: str, taken: str, reached: str) -> None:
     start = midnight(date.fromisoformat(day))
-    assert uk_day(minus(start, period(taken))) == date.fromisoformat(reached)
+    assert uk_day(subtract_period(start, period(taken))) == date.fromisoformat(reached)
 
 
 def test_the_wall_clock_is_kept_over_summer_time() -> None:
     assert midnight(date(2026, 6, 1)) == datetime(2026, 5, 31, 23, tzinfo=UTC)
     start = datetime(2026, 3, 29, tzinfo=UTC)  # midnight, an hour before the clocks change
-    assert plus(start, period("1 year")) == datetime(2027, 3, 28, 23, tzinfo=UTC)
-    assert plus(datetime(2026, 3, 28, 12, tzinfo=UTC), period("1 day")) == datetime(2026, 3, 29, 11, tzinfo=UTC)
+    assert add_period(start, period("1 year")) == datetime(2027, 3, 28, 23, tzinfo=UTC)
+    assert add_period(datetime(2026, 3, 28, 12, tzinfo=UTC), period("1 day")) == datetime(2026, 3, 29, 11, tzinfo=UTC)
 
 
 def test_a_time_that_is_skipped_is_moved_on_and_one_that_comes_twice_is_the_first() -> None:
-    assert plus(datetime(2026, 3, 28, 1, 30, tzinfo=UTC), period("1 day")) == datetime(2026, 3, 29, 1, 30, tzinfo=UTC)
-    assert plus(datetime(2026, 10, 24, 0, 30, tzinfo=UTC), period("1 day")) == datetime(2026, 10, 25, 0, 30, tzinfo=UTC)
+    assert add_period(datetime(2026, 3, 28, 1, 30, tzinfo=UTC), period("1 day")) == datetime(2026, 3, 29, 1, 30, tzinfo=UTC)
+    assert add_period(datetime(2026, 10, 24, 0, 30, tzinfo=UTC), period("1 day")) == datetime(2026, 10, 25, 0, 30, tzinfo=UTC)
 
 
 def test_the_uk_day_of_a_moment_late_in_the_evening_utc_is_the_next_one_in_summer() -> None:
@@ -109,7 +109,7 @@ def test_a_period_that_leads_out_of_the_calendar_is_refused() -> None:
     with pytest.raises(ConfigurationError):
         period("9999 year").before(date(2026, 1, 1))
     with pytest.raises(ConfigurationError):
-        Period(0, Unit.DAY)
+        Period(0, PeriodUnit.DAY)
 
 
 @given(PERIODS)
@@ -139,7 +139,7 @@ def test_php_and_oracle_are_never_more_than_three_days_apart(day: date, span: Pe
 
 @given(DAYS, PERIODS)
 def test_midnight_stays_midnight(day: date, span: Period) -> None:
-    for moved in (plus(midnight(day), span), minus(midnight(day), span)):
+    for moved in (add_period(midnight(day), span), subtract_period(midnight(day), span)):
         local = moved.astimezone(LONDON)
         assert (local.hour, local.minute, local.second) == (0, 0, 0)
-        assert instant(local) == moved
+        assert to_utc(local) == moved

@@ -8,25 +8,25 @@ from typing import Any
 import msgspec
 import pytest
 
-from services.console.dead_letters.checking import Finding, Schemas, forget_profiles, worse
-from services.console.dead_letters.forecast import OF_FORM, Expected, Known, forecast, forecast_discard
+from services.console.dead_letters.checking import RecordFinding, RecordValidator, clear_profile_cache, list_new_findings
+from services.console.dead_letters.forecast import FORMAT_CODES, ExpectedResult, LetterFacts, forecast_replay, forecast_discard
 from shared import records
 from shared.accounting import Fate
 from shared.codes import MessageCode
 from shared.config import BridgeConfig
-from shared.lms.files.wrong import LONGEST_TEXT
+from shared.lms.files.wrong import MAX_FIELD_LENGTH
 from shared.messaging.message import Message
 
 NOW = datetime(2026, 3, 9, 11, tzinfo=UTC)
-FAULT = Finding("R103", "hire_date", "hire_date is not a valid date")
+FAULT = RecordFinding("R103", "hire_date", "hire_date is not a valid date")
 LETTER: dict[str, Any] = {
     "state": "open", "code": "R103", "queue": "people.records", "edited_since": False, "hold_until": None,
     "fate": Fate.DEAD_LETTERED, "newer": False, "findings": (),
 }  # fmt: skip
 
 
-def known(**more: Any) -> Known:
-    return Known(**(LETTER | more))
+def known(**more: Any) -> LetterFacts:
+    return LetterFacts(**(LETTER | more))
 
 
 @pytest.mark.parametrize(
@@ -56,9 +56,9 @@ def known(**more: Any) -> Known:
     ],
 )
 def test_what_a_replay_would_do_follows_from_what_is_known(
-    more: dict[str, Any], expected: Expected, because: str
+    more: dict[str, Any], expected: ExpectedResult, because: str
 ) -> None:
-    told = forecast(known(**more), NOW)
+    told = forecast_replay(known(**more), NOW)
     assert told.expected == expected
     assert told.because.startswith(because)
 
@@ -71,13 +71,13 @@ def test_a_discard_closes_what_is_open_and_leaves_out_the_rest_held_or_not() -> 
 
 
 def test_refusals_of_an_owner_are_no_faults_of_form() -> None:
-    assert [code for code in OF_FORM if code.startswith(("R9", "B2", "F"))] == []
-    assert {"R101", "R108", "L103"} <= OF_FORM
+    assert [code for code in FORMAT_CODES if code.startswith(("R9", "B2", "F"))] == []
+    assert {"R101", "R108", "L103"} <= FORMAT_CODES
 
 
 # --- checks of form, at their edges -----------------------------------------------------------------------------
 
-SCHEMAS = Schemas(BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]}))
+SCHEMAS = RecordValidator(BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]}))
 DONE = {
     "reference": "r",
     "user_idnumber": "991-1",
@@ -93,9 +93,9 @@ def message(fields: dict[str, str], type_: str, stream: str) -> Message:
 
 
 def test_a_text_of_the_lms_may_be_as_long_as_is_allowed_and_no_longer() -> None:
-    fits = DONE | {"method": "x" * LONGEST_TEXT}
+    fits = DONE | {"method": "x" * MAX_FIELD_LENGTH}
     assert SCHEMAS.check(message(fits, "completion.upsert", "lms")) == ()
-    longer = DONE | {"method": "x" * (LONGEST_TEXT + 1)}
+    longer = DONE | {"method": "x" * (MAX_FIELD_LENGTH + 1)}
     assert [one.code for one in SCHEMAS.check(message(longer, "completion.upsert", "lms"))] == ["L104"]
 
 
@@ -119,16 +119,16 @@ def test_a_completion_that_esr_speaks_of_is_held_to_esrs_form_and_not_to_that_of
 
 
 def test_a_fault_that_moves_to_another_column_is_a_new_one() -> None:
-    here, there = Finding("R103", "hire_date", "x"), Finding("R103", "date_of_birth", "x")
-    assert worse((here,), (there,)) == (there,)
-    assert worse((here,), (Finding("R103", "hire_date", "said otherwise"),)) == ()
+    here, there = RecordFinding("R103", "hire_date", "x"), RecordFinding("R103", "date_of_birth", "x")
+    assert list_new_findings((here,), (there,)) == (there,)
+    assert list_new_findings((here,), (RecordFinding("R103", "hire_date", "said otherwise"),)) == ()
 
 
 def test_a_profile_that_was_mended_is_read_anew_when_it_is_forgotten(tmp_path: Path) -> None:
     whole = resources.files("shared.esr.profiles").joinpath("esr-cstf.yaml").read_text("utf-8")
     own = tmp_path / "own.yaml"
     own.write_text(whole.replace("user_person_type X(80)", "user_person_type X(5)"), "utf-8")
-    schemas = Schemas(BridgeConfig.model_validate({"trusts": [{"vpd": "991", "profile": str(own)}]}))
+    schemas = RecordValidator(BridgeConfig.model_validate({"trusts": [{"vpd": "991", "profile": str(own)}]}))
     person = {
         "person_id": "1", "effective_start": "2026-03-01", "last_name": "Sample", "first_name": "Fern",
         "system_person_type": "EMP", "user_person_type": "Employee",
@@ -136,6 +136,6 @@ def test_a_profile_that_was_mended_is_read_anew_when_it_is_forgotten(tmp_path: P
     letter = message(person, "person.upsert", "feed")
     assert [one.code for one in schemas.check(letter)] == ["R102"]
     own.write_text(whole, "utf-8")
-    forget_profiles()
+    clear_profile_cache()
     assert schemas.check(letter) == ()
     assert [one.code for one in schemas.check(msgspec.structs.replace(letter, body=b"{"))] == [MessageCode.R901]

@@ -5,28 +5,28 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.console.dead_letters.checking import Finding, Schemas, advice, meaning, worse
+from services.console.dead_letters.checking import RecordFinding, RecordValidator, get_advice, get_meaning, list_new_findings
 from services.console.domain import (
     DeadLetterError,
-    Letter,
-    Operation,
+    DeadLetter,
+    BulkOperation,
     check_approve,
     check_resume,
     check_reverse,
     check_start,
     check_undo,
-    large,
+    needs_approval,
     next_stage,
-    same_person,
-    too_many_failed,
+    is_same_person,
+    should_halt,
 )
-from services.console.identity import identify, new_key, staff_hash
+from services.console.identity import compute_search_hashes, generate_key, hash_staff_number
 from shared import events, records
 from shared.config import BridgeConfig
 from shared.messaging.message import Message
 
 CONFIG = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]})
-SCHEMAS = Schemas(CONFIG)
+SCHEMAS = RecordValidator(CONFIG)
 SOUND = {
     "person_id": "1",
     "effective_start": "2026-03-01",
@@ -81,7 +81,7 @@ def test_a_canary_of_five_ramps_to_fifteen_forty_five_and_so_on() -> None:
 def test_a_run_halts_when_more_fail_than_is_allowed(
     failed: int, told: int, waiting: int, forgiven: int, halts: bool
 ) -> None:
-    said = too_many_failed(failed=failed, told=told, waiting=waiting, forgiven=forgiven, allowed_percent=10, canary=5)
+    said = should_halt(failed=failed, finished=told, waiting=waiting, forgiven=forgiven, allowed_percent=10, canary=5)
     assert said is halts
 
 
@@ -90,13 +90,13 @@ def test_a_run_halts_when_more_fail_than_is_allowed(
 
 @given(st.text(max_size=20))
 def test_capitals_and_blanks_make_nobody_another_person(name: str) -> None:
-    assert same_person(name, f"  {name} ")
-    assert same_person("Ann Other", " ann   OTHER")
-    assert not same_person(f"a{name}", f"b{name}")
+    assert is_same_person(name, f"  {name} ")
+    assert is_same_person("Ann Other", " ann   OTHER")
+    assert not is_same_person(f"a{name}", f"b{name}")
 
 
 def test_what_may_be_done_to_an_operation_follows_from_its_state() -> None:
-    proposed = Operation(1, "discard", "proposed", "ann", 50)
+    proposed = BulkOperation(1, "discard", "proposed", "ann", 50)
     with pytest.raises(DeadLetterError, match="a second person must approve"):
         check_start(proposed)
     with pytest.raises(DeadLetterError, match="somebody else"):
@@ -104,17 +104,17 @@ def test_what_may_be_done_to_an_operation_follows_from_its_state() -> None:
     check_approve(proposed, "bob")
     for state in ("planned", "running", "done", "stopped"):
         with pytest.raises(DeadLetterError, match="can be resumed"):
-            check_resume(Operation(1, "replay", state, "ann", 5))
+            check_resume(BulkOperation(1, "replay", state, "ann", 5))
     with pytest.raises(DeadLetterError, match="cannot be taken back"):
-        check_reverse(Operation(1, "replay", "done", "ann", 5))
+        check_reverse(BulkOperation(1, "replay", "done", "ann", 5))
     with pytest.raises(DeadLetterError, match="only a discarded one"):
-        check_undo(Letter("a", "resolved", 0))
+        check_undo(DeadLetter("a", "resolved", 0))
 
 
 def test_the_limits_of_one_person_differ_between_replays_and_discards() -> None:
     limits = {"replays_alone": 500, "discards_alone": 10}
-    assert [large("replay", number, **limits) for number in (500, 501)] == [False, True]
-    assert [large("discard", number, **limits) for number in (10, 11)] == [False, True]
+    assert [needs_approval("replay", number, **limits) for number in (500, 501)] == [False, True]
+    assert [needs_approval("discard", number, **limits) for number in (10, 11)] == [False, True]
 
 
 # --- hashes -----------------------------------------------------------------------------------------------------
@@ -122,34 +122,34 @@ def test_the_limits_of_one_person_differ_between_replays_and_discards() -> None:
 
 @given(st.text(min_size=1, max_size=30))
 def test_a_staff_number_has_one_hash_however_it_is_written_and_another_under_another_key(number: str) -> None:
-    key = new_key()
-    said = staff_hash(key, "991", number)
-    assert said == staff_hash(key, "991", f" {number} ")
-    assert said != staff_hash(new_key(), "991", number)
+    key = generate_key()
+    said = hash_staff_number(key, "991", number)
+    assert said == hash_staff_number(key, "991", f" {number} ")
+    assert said != hash_staff_number(generate_key(), "991", number)
     assert len(said) == 32
 
 
 def test_staff_numbers_are_found_in_records_and_within_events() -> None:
-    key = new_key()
-    found = identify(key, message({**SOUND, "employee_number": "E1"}), ("person_id", "effective_start"))
-    assert set(found.staff) == {staff_hash(key, "991", "1"), staff_hash(key, "991", "E1")}
+    key = generate_key()
+    found = compute_search_hashes(key, message({**SOUND, "employee_number": "E1"}), ("person_id", "effective_start"))
+    assert set(found.staff) == {hash_staff_number(key, "991", "1"), hash_staff_number(key, "991", "E1")}
     nested = msgspec.structs.replace(message({}), body=msgspec.json.encode({"person": {"person_id": "7"}, "more": [1]}))
-    assert identify(key, nested).staff == (staff_hash(key, "991", "7"),)
-    assert identify(key, msgspec.structs.replace(nested, body=b"\xff")).staff == ()
+    assert compute_search_hashes(key, nested).staff == (hash_staff_number(key, "991", "7"),)
+    assert compute_search_hashes(key, msgspec.structs.replace(nested, body=b"\xff")).staff == ()
 
 
 def test_a_completion_of_an_account_is_found_by_the_person_id_alone() -> None:
-    key = new_key()
-    found = identify(key, message({"user_idnumber": "991-77", "reference": "r"}, "completion.upsert", "lms"))
-    assert found.staff == (staff_hash(key, "991", "77"),)
+    key = generate_key()
+    found = compute_search_hashes(key, message({"user_idnumber": "991-77", "reference": "r"}, "completion.upsert", "lms"))
+    assert found.staff == (hash_staff_number(key, "991", "77"),)
 
 
 def test_two_letters_about_the_same_record_have_the_same_subject() -> None:
-    key, own = new_key(), ("person_id", "effective_start")
-    one = identify(key, message(SOUND), own).subject
+    key, own = generate_key(), ("person_id", "effective_start")
+    one = compute_search_hashes(key, message(SOUND), own).subject
     assert one
-    assert one == identify(key, message({**SOUND, "last_name": "Other"}), own).subject
-    assert one != identify(key, message({**SOUND, "effective_start": "2026-04-01"}), own).subject
+    assert one == compute_search_hashes(key, message({**SOUND, "last_name": "Other"}), own).subject
+    assert one != compute_search_hashes(key, message({**SOUND, "effective_start": "2026-04-01"}), own).subject
 
 
 # --- checks of form ---------------------------------------------------------------------------------------------
@@ -209,12 +209,12 @@ def test_events_and_strange_things_are_checked_by_their_types() -> None:
 
 
 def test_only_what_an_edit_made_wrong_is_held_against_it() -> None:
-    old, new = Finding("R101", "last_name", "x"), Finding("R103", "hire_date", "x")
-    assert worse((old,), (old, new)) == (new,)
-    assert worse((old, new), ()) == ()
+    old, new = RecordFinding("R101", "last_name", "x"), RecordFinding("R103", "hire_date", "x")
+    assert list_new_findings((old,), (old, new)) == (new,)
+    assert list_new_findings((old, new), ()) == ()
 
 
 def test_codes_are_told_in_plain_words_and_unknown_ones_not_at_all() -> None:
-    assert meaning("R103")
-    assert advice("BROKER_DELIVERY_LIMIT")
-    assert (meaning("X"), advice("X")) == ("", "")
+    assert get_meaning("R103")
+    assert get_advice("BROKER_DELIVERY_LIMIT")
+    assert (get_meaning("X"), get_advice("X")) == ("", "")

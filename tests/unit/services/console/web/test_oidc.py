@@ -11,12 +11,12 @@ import pytest
 from joserfc import jwt
 from joserfc.jwk import OctKey, RSAKey
 
-from services.console.web.access.oidc import GroupsLeftOutError, Provider, ProviderUnavailableError, SignInError
-from services.console.web.access.sessions import Begun
+from services.console.web.access.oidc import GroupsOmittedError, IdentityProvider, ProviderUnavailableError, SignInError
+from services.console.web.access.sessions import PendingSignIn
 from shared.config.console import ConsoleSettings, Grant, SignIn
 
 ISSUER = "https://id.example/realm"
-BEGUN = Begun("the state", "the nonce", "a verifier that is long enough to be one of PKCE's", "/")
+BEGUN = PendingSignIn("the state", "the nonce", "a verifier that is long enough to be one of PKCE's", "/")
 KEY = RSAKey.generate_key(2048, {"kid": "one"})
 OTHER = RSAKey.generate_key(2048, {"kid": "two"})
 ANSWER = {"code": "a code", "state": "the state", "iss": ISSUER}
@@ -65,13 +65,13 @@ class Idp:
         return jwt.encode(self.header, self.claims, self.sign_with, algorithms=[self.header["alg"]])
 
 
-def provider(idp: Idp, **more: Any) -> Provider:
+def provider(idp: Idp, **more: Any) -> IdentityProvider:
     settings = ConsoleSettings(
         address="https://console.example",
         sign_in=SignIn(issuer=ISSUER, client_id="console", **more),
         grants=(Grant(group="operators", trust="991", roles=("operator",)),),
     )
-    return Provider(settings, lambda: "the secret", ["991", "992"], httpx2.MockTransport(idp))
+    return IdentityProvider(settings, lambda: "the secret", ["991", "992"], httpx2.MockTransport(idp))
 
 
 async def test_somebody_who_comes_back_as_they_should_is_let_in_with_the_roles_of_their_groups() -> None:
@@ -239,7 +239,7 @@ async def test_groups_that_are_too_many_for_the_token_are_told_as_such(said: dic
     del idp.claims["groups"]
     idp.claims |= said
     idp.userinfo = {"sub": "person-1"}
-    with pytest.raises(GroupsLeftOutError, match="app roles"):
+    with pytest.raises(GroupsOmittedError, match="app roles"):
         await provider(idp).finish(BEGUN, ANSWER)
 
 

@@ -9,7 +9,7 @@ from pydantic import ValidationError
 
 from services.console.web.access import rights
 from services.console.web.access.demo import ACCOUNTS, DemoAccounts
-from services.console.web.access.rights import API, BRIDGE_TOKEN_ROLES, PAGES, ROLES, Caller, Open, Right, granted
+from services.console.web.access.rights import API, BRIDGE_TOKEN_ROLES, PAGES, ROLES, Caller, OpenAccess, Right, resolve_grants
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings, RoleName, SignIn
 
@@ -47,7 +47,7 @@ def test_what_changes_something_asks_for_more_than_seeing() -> None:
 
 
 def test_only_the_way_in_and_what_is_about_no_trust_is_open_to_anybody() -> None:
-    public = {path for (_, path), right in PAGES.items() if right is Open.PUBLIC}
+    public = {path for (_, path), right in PAGES.items() if right is OpenAccess.PUBLIC}
     assert public == {
         "/static/{path:path}",
         "/sign-in",
@@ -56,7 +56,7 @@ def test_only_the_way_in_and_what_is_about_no_trust_is_open_to_anybody() -> None
         "/signed-out",
         "/accessibility",
     }
-    assert not any("{vpd}" in path for (_, path), right in PAGES.items() if isinstance(right, Open))
+    assert not any("{vpd}" in path for (_, path), right in PAGES.items() if isinstance(right, OpenAccess))
 
 
 def test_a_role_at_one_trust_is_none_at_another() -> None:
@@ -67,18 +67,18 @@ def test_a_role_at_one_trust_is_none_at_another() -> None:
 
 
 def test_a_star_stands_for_the_trusts_that_are_served_and_for_no_other() -> None:
-    found = granted([("*", ["viewer"]), ("991", ["operator"]), ("777", ["operator"])], ["991", "992"])
+    found = resolve_grants([("*", ["viewer"]), ("991", ["operator"]), ("777", ["operator"])], ["991", "992"])
     assert found == {"991": {"viewer", "operator"}, "992": {"viewer"}}
 
 
 def test_a_demonstration_has_an_account_for_each_role() -> None:
     accounts = DemoAccounts(BridgeConfig(trusts=(TrustConfig(vpd="991"),)))
     assert {roles[0] for roles in ACCOUNTS.values() if len(roles) == 1} == set(ROLES)
-    caller = accounts.check("viewer", accounts.password)
+    caller = accounts.authenticate("viewer", accounts.password)
     assert caller is not None
     assert caller.rights("991") == {Right.SEE}
-    assert accounts.check("viewer", "wrong") is None
-    assert accounts.check("nobody", accounts.password) is None
+    assert accounts.authenticate("viewer", "wrong") is None
+    assert accounts.authenticate("nobody", accounts.password) is None
 
 
 def test_local_accounts_are_made_by_the_demonstration_and_nowhere_else() -> None:

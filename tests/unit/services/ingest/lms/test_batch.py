@@ -10,14 +10,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.ingest.lms.batch import MOST, Batch, TooManyError, read_batch
+from services.ingest.lms.batch import MAX_BATCH_RECORDS, Batch, BatchTooLargeError, read_batch
 from services.ingest.lms.file_names import COMPLETIONS_NAME
-from services.ingest.lms.files import LmsFiles
-from services.ingest.source import Line, Place
+from services.ingest.lms.files import LmsFileSource
+from services.ingest.source import SourceLine, FileOffset
 from shared.codes import LmsCode
 from shared.esr.faults import RecordCode
-from shared.lms.files import FIELDS, lms_profiles, load_lms_profile
-from shared.saved.typed import plain
+from shared.lms.files import FIELDS, list_lms_profiles, load_lms_profile
+from shared.saved.typed import normalise_typography
 
 ITEM = {
     "reference": "r1",
@@ -50,16 +50,16 @@ def told(said: bytes) -> list[tuple[int | None, str, str]]:
     return [(fault.index, fault.field, fault.code) for fault in found]
 
 
-def read_back(batch: Batch, folder: Path, profile: str = "esrbridge-completions") -> list[Line]:
+def read_back(batch: Batch, folder: Path, profile: str = "esrbridge-completions") -> list[SourceLine]:
     path = folder / "batch.csv"
     path.write_bytes(batch.content)
-    source = LmsFiles(load_lms_profile(profile), "999")
+    source = LmsFileSource(load_lms_profile(profile), "999")
     checked = source.check(path, batch.name, "999")
     assert (checked.faults, checked.records) == ((), batch.records)
-    return list(source.lines(path, batch.name, Place()))
+    return list(source.read_records(path, batch.name, FileOffset()))
 
 
-@pytest.mark.parametrize("profile", lms_profiles())
+@pytest.mark.parametrize("profile", list_lms_profiles())
 def test_a_batch_becomes_a_file_that_is_read_back_whatever_the_trusts_own_profile(profile: str, tmp_path: Path) -> None:
     batch = taken(ITEM, ITEM | {"reference": "r2", "expires_on": ""})
     assert COMPLETIONS_NAME.fullmatch(batch.name)
@@ -168,14 +168,14 @@ def test_what_is_no_list_of_completions_is_l005(said: bytes) -> None:
 
 
 def test_one_too_many_is_too_many_and_the_most_is_not() -> None:
-    items = [ITEM | {"reference": str(number)} for number in range(MOST)]
-    assert taken(*items).records == MOST
-    with pytest.raises(TooManyError):
+    items = [ITEM | {"reference": str(number)} for number in range(MAX_BATCH_RECORDS)]
+    assert taken(*items).records == MAX_BATCH_RECORDS
+    with pytest.raises(BatchTooLargeError):
         read_batch("999", body(*items, ITEM))
 
 
 VALUES = (st.text(max_size=12) | st.text(st.sampled_from('a,";\r\n\t \x1c\x85\ufeff é'), max_size=12)).map(
-    plain
+    normalise_typography
 )  # what word processors write otherwise is read as it looks
 
 

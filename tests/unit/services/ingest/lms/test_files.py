@@ -6,17 +6,17 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.ingest.lms.files import LmsFiles
-from services.ingest.source import Checked, Line, Place, Report, RowKey
+from services.ingest.lms.files import LmsFileSource
+from services.ingest.source import FileCheckResult, SourceLine, FileOffset, SnapshotReport, ReportRowKey
 from shared.accounting import Fate
 from shared.errors import ConfigurationError
-from shared.lms.files import FIELDS, OWN, load_lms_profile
+from shared.lms.files import FIELDS, NATIVE_PROFILE_NAME, load_lms_profile
 from shared.lms.files.profile import completions_profile
 from shared.messaging.topology import LMS
 
 HEADER = ",".join(FIELDS)
 ROW = "r1,999-9000001,FIRE,2026-03-03T10:00:00,2027-03-03,C1,E-LEARNING"
-SOURCE = LmsFiles(load_lms_profile(OWN), "999")
+SOURCE = LmsFileSource(load_lms_profile(NATIVE_PROFILE_NAME), "999")
 
 
 def put(folder: Path, *rows: str, encoding: str = "utf-8", end: str = "\r\n") -> Path:
@@ -25,19 +25,19 @@ def put(folder: Path, *rows: str, encoding: str = "utf-8", end: str = "\r\n") ->
     return path
 
 
-def check(folder: Path, *rows: str, encoding: str = "utf-8", end: str = "\r\n") -> Checked:
+def check(folder: Path, *rows: str, encoding: str = "utf-8", end: str = "\r\n") -> FileCheckResult:
     return SOURCE.check(put(folder, *rows, encoding=encoding, end=end), "done.csv", "999")
 
 
-def codes(checked: Checked) -> list[tuple[str, int | None]]:
+def codes(checked: FileCheckResult) -> list[tuple[str, int | None]]:
     return [(fault.code, fault.line) for fault in checked.faults]
 
 
-def read(folder: Path, *rows: str, start: Place | None = None) -> list[Line]:
-    return list(SOURCE.lines(put(folder, *rows), "done.csv", start or Place()))
+def read(folder: Path, *rows: str, start: FileOffset | None = None) -> list[SourceLine]:
+    return list(SOURCE.read_records(put(folder, *rows), "done.csv", start or FileOffset()))
 
 
-def faults(line: Line) -> list[tuple[str, str | None]]:
+def faults(line: SourceLine) -> list[tuple[str, str | None]]:
     return [(fault.code, fault.column) for fault in line.faults]
 
 
@@ -139,14 +139,14 @@ def test_reading_goes_on_from_where_it_stopped(tmp_path: Path) -> None:
 
 def test_a_place_without_an_offset_is_the_beginning(tmp_path: Path) -> None:
     rows = [HEADER, *(ROW.replace("r1", f"r{number}") for number in range(3))]
-    assert read(tmp_path, *rows, start=Place(0, 2, 1)) == read(tmp_path, *rows)
+    assert read(tmp_path, *rows, start=FileOffset(0, 2, 1)) == read(tmp_path, *rows)
 
 
 def test_what_was_read_is_not_read_again(tmp_path: Path) -> None:
     place = read(tmp_path, HEADER, ROW, ROW)[0].after
     path = put(tmp_path, HEADER, ROW, ROW.replace("r1", "r2"))
     path.write_bytes(path.read_bytes().replace(b"r1,999", b'r1,"99'))  # a second reading would stumble here
-    assert [line.fields["reference"] for line in SOURCE.lines(path, "done.csv", place)] == ["r2"]
+    assert [line.fields["reference"] for line in SOURCE.read_records(path, "done.csv", place)] == ["r2"]
 
 
 def test_a_quoted_value_may_span_lines(tmp_path: Path) -> None:
@@ -176,7 +176,7 @@ def test_a_character_that_cannot_be_stored_and_a_value_too_long_are_faults_of_th
 
 
 def test_a_report_tells_of_certifications_and_says_what_each_row_is_about(tmp_path: Path) -> None:
-    source = LmsFiles(load_lms_profile("totara-certification-report"), "999")
+    source = LmsFileSource(load_lms_profile("totara-certification-report"), "999")
     path = put(
         tmp_path,
         "Full Name,User ID Number,Certification ID Number,Status,Completion Date,Expiry Date",
@@ -186,8 +186,8 @@ def test_a_report_tells_of_certifications_and_says_what_each_row_is_about(tmp_pa
     )
     checked = source.check(path, "done.csv", "999")
     assert (checked.faults, checked.records, checked.kind) == ((), 3, "certifications")
-    assert source.report("done.csv") == Report("totara-certification-report", current=True)
-    done, not_done, odd = source.lines(path, "done.csv", Place())
+    assert source.report_for("done.csv") == SnapshotReport("totara-certification-report", current=True)
+    done, not_done, odd = source.read_records(path, "done.csv", FileOffset())
     assert done.fields == {
         "user_idnumber": "999-9000001",
         "certification_idnumber": "FIRE",
@@ -196,18 +196,18 @@ def test_a_report_tells_of_certifications_and_says_what_each_row_is_about(tmp_pa
         "expires_on": "2028-03-03",
         "method": "e-Learning",
     }
-    assert (done.type, done.key) == ("certification.upsert", RowKey("999-9000001", "FIRE"))
+    assert (done.type, done.key) == ("certification.upsert", ReportRowKey("999-9000001", "FIRE"))
     assert (not_done.fields["status"], not_done.faults, not_done.ignored) == ("expired", (), None)
     assert (faults(odd), odd.key) == ([("L101", "certification_idnumber")], None)
 
 
 def test_a_report_without_a_status_passes_over_who_has_not_completed(tmp_path: Path) -> None:
-    source = LmsFiles(load_lms_profile("totara-certification-report"), "999")
+    source = LmsFileSource(load_lms_profile("totara-certification-report"), "999")
     heading = "User ID Number,Certification ID Number,Completion Date,Expiry Date"
     path = put(tmp_path, heading, "999-9000001,FIRE,3 Mar 2026,", "999-9000002,FIRE,,")
-    done, not_done = source.lines(path, "done.csv", Place())
+    done, not_done = source.read_records(path, "done.csv", FileOffset())
     assert (done.fields["status"], done.ignored) == ("certified", None)
-    assert (not_done.ignored, not_done.key) == (Fate.IGNORED_NOT_USED, RowKey("999-9000002", "FIRE"))
+    assert (not_done.ignored, not_done.key) == (Fate.IGNORED_NOT_USED, ReportRowKey("999-9000002", "FIRE"))
 
 
 def test_a_file_is_read_by_the_first_profile_whose_pattern_its_name_fits(tmp_path: Path) -> None:
@@ -215,42 +215,42 @@ def test_a_file_is_read_by_the_first_profile_whose_pattern_its_name_fits(tmp_pat
         "History*.csv": load_lms_profile("totara-certification-history"),
         "H*": load_lms_profile("totara-certification-report"),
     }
-    source = LmsFiles(load_lms_profile(OWN), "999", others)
-    assert source.report("History of Fire_2026-03-03_7.csv") == Report("totara-certification-history", current=False)
-    assert source.report("Here.csv") == Report("totara-certification-report", current=True)
-    assert source.report("history.csv") is None
-    named = LmsFiles(load_lms_profile(OWN), "999", {"done.csv": load_lms_profile("totara-certification-report")})
-    assert [bool(named.report(name)) for name in ("done.csv", "done (12).csv", "done 2.csv")] == [True, True, False]
-    assert source.report(f"api-{'0a' * 16}.csv") is None
+    source = LmsFileSource(load_lms_profile(NATIVE_PROFILE_NAME), "999", others)
+    assert source.report_for("History of Fire_2026-03-03_7.csv") == SnapshotReport("totara-certification-history", current=False)
+    assert source.report_for("Here.csv") == SnapshotReport("totara-certification-report", current=True)
+    assert source.report_for("history.csv") is None
+    named = LmsFileSource(load_lms_profile(NATIVE_PROFILE_NAME), "999", {"done.csv": load_lms_profile("totara-certification-report")})
+    assert [bool(named.report_for(name)) for name in ("done.csv", "done (12).csv", "done 2.csv")] == [True, True, False]
+    assert source.report_for(f"api-{'0a' * 16}.csv") is None
     heading = "User ID Number,Certification ID Number,Completion Date,Expiry Date"
     path = put(tmp_path, heading, "999-9000001,FIRE,3 Mar 2026,3 Mar 2028")
-    (line,) = source.lines(path, "History.csv", Place())
+    (line,) = source.read_records(path, "History.csv", FileOffset())
     assert line.fields["status"] == "history"
-    assert line.key == RowKey("999-9000001", "FIRE", "2026-03-03T00:00:00/2028-03-03")
+    assert line.key == ReportRowKey("999-9000001", "FIRE", "2026-03-03T00:00:00/2028-03-03")
 
 
 def test_a_profile_of_other_files_is_refused() -> None:
-    assert completions_profile(OWN).name == OWN
+    assert completions_profile(NATIVE_PROFILE_NAME).name == NATIVE_PROFILE_NAME
     assert completions_profile("totara-certification-history").subject.record == "certification"
     with pytest.raises(ConfigurationError, match="no profile of completion files"):
         completions_profile("esrbridge-non-staff")
 
 
 def test_what_came_by_http_is_read_in_our_own_form_whatever_the_profile(tmp_path: Path) -> None:
-    source = LmsFiles(load_lms_profile("totara-certification-report"), "999")
+    source = LmsFileSource(load_lms_profile("totara-certification-report"), "999")
     path = put(tmp_path, HEADER, ROW)
     assert [fault.code for fault in source.check(path, "done.csv", "999").faults] == ["L002"]
     name = f"api-{'0a' * 16}.csv"
     assert source.check(path, name, "999").faults == ()
-    assert [line.fields["reference"] for line in source.lines(path, name, Place())] == ["r1"]
+    assert [line.fields["reference"] for line in source.read_records(path, name, FileOffset())] == ["r1"]
 
 
 def test_a_completion_file_speaks_of_nobody_the_feed_would_miss(tmp_path: Path) -> None:
-    assert list(SOURCE.people(put(tmp_path, HEADER, ROW), "done.csv")) == []
+    assert list(SOURCE.read_people(put(tmp_path, HEADER, ROW), "done.csv")) == []
 
 
 def test_any_name_will_do() -> None:
-    assert SOURCE.name_of("Completions March.csv") == "Completions March.csv"
+    assert SOURCE.canonical_name("Completions March.csv") == "Completions March.csv"
 
 
 @given(content=st.binary(max_size=300))
@@ -260,4 +260,4 @@ def test_no_content_whatever_makes_the_check_fail(content: bytes, tmp_path_facto
         path.write_bytes(bytes_)
         found = SOURCE.check(path, "any.csv", "999")
         if not found.faults:
-            assert len(list(SOURCE.lines(path, "any.csv", Place()))) == found.records
+            assert len(list(SOURCE.read_records(path, "any.csv", FileOffset()))) == found.records

@@ -8,58 +8,58 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.outbound.accounts.guard import Suspensions, holds
-from services.outbound.lms.circuit import BUSY_WAIT, FIRST_WAIT, LONGEST_WAIT, MISCONFIGURED_WAIT, Circuit
-from services.outbound.lms.site import make_site
+from services.outbound.accounts.guard import SuspensionCounts, should_hold
+from services.outbound.lms.circuit import BUSY_BACKOFF_SECONDS, INITIAL_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS, MISCONFIGURED_BACKOFF_SECONDS, Circuit
+from services.outbound.lms.site import create_drivers
 from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy
 from shared.errors import LmsUnavailableError
-from shared.lms.throttle import Throttled
+from shared.lms.throttle import RateLimitedTransport
 from shared.lms.writer_port import Account
 from tests.unit.shared.lms.memory_storage import Records
 
 
 def test_a_site_that_was_away_is_left_alone_for_a_while() -> None:
-    assert Circuit().lets_through(0)
-    away = Circuit().opened(100, "LMS_UNAVAILABLE")
-    assert (away.lets_through(100 + FIRST_WAIT - 0.01), away.lets_through(100 + FIRST_WAIT)) == (False, True)
+    assert Circuit().allows_calls(0)
+    away = Circuit().after_failure(100, "LMS_UNAVAILABLE")
+    assert (away.allows_calls(100 + INITIAL_BACKOFF_SECONDS - 0.01), away.allows_calls(100 + INITIAL_BACKOFF_SECONDS)) == (False, True)
 
 
 @given(st.integers(1, 60))
 def test_it_is_left_alone_longer_each_time_but_never_for_ever(failures: int) -> None:
     circuit, now = Circuit(), 0.0
     for _ in range(failures):
-        circuit = circuit.opened(now, "LMS_UNAVAILABLE")
-    assert circuit.until == min(LONGEST_WAIT, FIRST_WAIT * 2 ** (failures - 1))
-    assert circuit.closed().opened(0, "x").until == FIRST_WAIT
+        circuit = circuit.after_failure(now, "LMS_UNAVAILABLE")
+    assert circuit.until == min(MAX_BACKOFF_SECONDS, INITIAL_BACKOFF_SECONDS * 2 ** (failures - 1))
+    assert circuit.after_success().after_failure(0, "x").until == INITIAL_BACKOFF_SECONDS
 
 
 def test_being_asked_to_slow_down_is_no_failure() -> None:
-    slowed = Circuit().slowed(100, "LMS_BUSY")
-    assert (slowed.until, slowed.failures) == (100 + BUSY_WAIT, 0)
+    slowed = Circuit().after_throttling(100, "LMS_BUSY")
+    assert (slowed.until, slowed.failures) == (100 + BUSY_BACKOFF_SECONDS, 0)
 
 
 def test_a_site_that_does_not_let_us_work_is_left_to_a_person() -> None:
-    assert Circuit().barred(100, "LMS_MISCONFIGURED").until == 100 + MISCONFIGURED_WAIT
+    assert Circuit().after_misconfiguration(100, "LMS_MISCONFIGURED").until == 100 + MISCONFIGURED_BACKOFF_SECONDS
 
 
 # The guard
 
 
 def test_two_in_a_hundred_may_go_by_themselves() -> None:
-    assert not holds(Suspensions(20, 0, 1_000), AccountPolicy())
-    assert holds(Suspensions(21, 0, 1_000), AccountPolicy())
-    assert holds(Suspensions(11, 10, 1_000), AccountPolicy())
+    assert not should_hold(SuspensionCounts(20, 0, 1_000), AccountPolicy())
+    assert should_hold(SuspensionCounts(21, 0, 1_000), AccountPolicy())
+    assert should_hold(SuspensionCounts(11, 10, 1_000), AccountPolicy())
 
 
 def test_a_small_trust_may_lose_a_few_without_asking() -> None:
-    assert not holds(Suspensions(5, 0, 10), AccountPolicy())
-    assert holds(Suspensions(6, 0, 10), AccountPolicy())
+    assert not should_hold(SuspensionCounts(5, 0, 10), AccountPolicy())
+    assert should_hold(SuspensionCounts(6, 0, 10), AccountPolicy())
 
 
 def test_nothing_waiting_is_nothing_to_hold() -> None:
-    assert not holds(Suspensions(0, 500, 10), AccountPolicy())
+    assert not should_hold(SuspensionCounts(0, 500, 10), AccountPolicy())
 
 
 # The limit on calls
@@ -81,7 +81,7 @@ class Site(httpx2.AsyncBaseTransport):
 async def test_no_minute_has_more_calls_than_the_site_allows() -> None:
     site = Site()
     limit = 60
-    transport = Throttled(site, limit, clock=lambda: site.now, sleep=site.sleep)
+    transport = RateLimitedTransport(site, limit, clock=lambda: site.now, sleep=site.sleep)
     async with httpx2.AsyncClient(transport=transport, base_url="http://lms.example") as client:
         for number in range(300):
             if number == 150:
@@ -94,11 +94,11 @@ async def test_no_minute_has_more_calls_than_the_site_allows() -> None:
 async def test_whoever_goes_on_at_a_site_counts_the_calls_that_others_made() -> None:
     site = Site()
     site.now = 0.0
-    first, second = (Throttled(site, 60, clock=lambda: site.now, sleep=site.sleep) for _ in range(2))
+    first, second = (RateLimitedTransport(site, 60, clock=lambda: site.now, sleep=site.sleep) for _ in range(2))
     async with httpx2.AsyncClient(transport=first, base_url="http://lms.example") as client:
         for _ in range(40):
             await client.get("/")
-    second.go_on(first.ahead)
+    second.inherit_backlog(first.backlog_seconds)
     async with httpx2.AsyncClient(transport=second, base_url="http://lms.example") as client:
         for _ in range(100):
             await client.get("/")
@@ -115,12 +115,12 @@ async def test_all_drivers_of_a_site_share_its_limit(tmp_path: Path, monkeypatch
     lms = {"driver": "totara-plugin", "url": "https://lms.example", "graphql": client, "calls_per_minute": 600}
     trust = TrustConfig.model_validate({"vpd": "999", "lms": lms})
     account = Account("999-1", "fern", "Fern", "Sampleton", "fern@trust.example", "PERM")
-    site = await make_site(trust, tmp_path, FixedClock(datetime(2026, 3, 3, tzinfo=UTC)), Records(account))
-    assert site.way is not None
-    ahead = [site.way.ahead]
+    site = await create_drivers(trust, tmp_path, FixedClock(datetime(2026, 3, 3, tzinfo=UTC)), Records(account))
+    assert site.transport is not None
+    ahead = [site.transport.backlog_seconds]
     for channel in site.channels:
         with pytest.raises(LmsUnavailableError):
             await channel.check()
-        ahead.append(site.way.ahead)
+        ahead.append(site.transport.backlog_seconds)
     assert len(ahead) == 3
     assert ahead == sorted(set(ahead))

@@ -5,14 +5,14 @@ from datetime import datetime, timedelta
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.outbound.towards_esr.content import Content, completion_record, content_of, reference
-from services.outbound.towards_esr.gather import run_after
+from services.outbound.towards_esr.content import CompletionContent, completion_record, parse_content, make_reference
+from services.outbound.towards_esr.gather import next_window_end
 from shared.clock import LONDON
 from shared.esr import load_profile
 from shared.events import Person
 
 ZOE = Person(person_id="9000001", state="employee", employee_number="29900012", last_name="O'Placeholder")
-FIRE = Content(
+FIRE = CompletionContent(
     competence_id="5001",
     competence_name="NHS|CSTF|Fire Safety - 1 Year|",
     achieved_on="2026-06-02",
@@ -50,27 +50,27 @@ def test_an_applicant_is_named_by_the_applicant_number_and_an_employee_is_not() 
 
 
 def test_a_completion_without_a_moment_is_dated_at_the_start_of_its_day() -> None:
-    record = completion_record("999", "r", ZOE, Content("5001", "n", "2026-06-02"))
+    record = completion_record("999", "r", ZOE, CompletionContent("5001", "n", "2026-06-02"))
     assert record["last_update"] == "2026-06-02T00:00:00"
     assert not {"date_to", "certification_method", "source_course"} & set(record)
 
 
 def test_content_is_read_from_the_event_and_the_event_may_say_more() -> None:
-    assert content_of({"vpd": "999", "competence_id": "5001", "revision": 7}) == Content("5001")
+    assert parse_content({"vpd": "999", "competence_id": "5001", "revision": 7}) == CompletionContent("5001")
 
 
 @given(st.integers(1, 10**10 - 1), st.integers(1, 10**10 - 1))
 def test_references_are_unique_in_a_trust_and_sort_by_number(one: int, other: int) -> None:
-    assert (reference("999", one) < reference("999", other)) == (one < other)
-    assert len(reference("999", one)) == len(reference("999", other))
-    assert reference("998", one) != reference("999", one)
+    assert (make_reference("999", one) < make_reference("999", other)) == (one < other)
+    assert len(make_reference("999", one)) == len(make_reference("999", other))
+    assert make_reference("998", one) != make_reference("999", one)
 
 
 def test_a_window_ends_a_second_later_where_local_time_comes_twice() -> None:
     before = datetime(2026, 10, 25, 1, 30, tzinfo=LONDON)
     after = datetime(2026, 10, 25, 1, 0, fold=1, tzinfo=LONDON)
-    last = run_after(None, before)
-    assert run_after(last, after) == datetime(2026, 10, 25, 1, 30, 1)  # noqa: DTZ001 - UK local time
+    last = next_window_end(None, before)
+    assert next_window_end(last, after) == datetime(2026, 10, 25, 1, 30, 1)  # noqa: DTZ001 - UK local time
 
 
 @given(st.lists(st.integers(-(10**6), 10**6), max_size=30))
@@ -78,7 +78,7 @@ def test_windows_end_later_and_later_whatever_the_clock_does(steps: list[int]) -
     now, last = datetime(2026, 10, 25, tzinfo=LONDON), None
     for step in steps:
         now += timedelta(seconds=step)
-        run = run_after(last, now)
+        run = next_window_end(last, now)
         assert last is None or run > last
         assert run >= now.replace(tzinfo=None)
         last = run

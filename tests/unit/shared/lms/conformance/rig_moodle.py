@@ -93,7 +93,7 @@ async def open_account_rig(driver: str, folder: Path) -> AsyncIterator[Rig]:
     async with moodle(furnished(folder)) as made:
 
         async def settle() -> None:
-            made.clock.now += made.driver.settling + 1
+            made.clock.now += made.driver.commit_delay_seconds + 1
 
         def outage(on: bool) -> None:
             made.site.faults.state = "maintenance-page" if on else ""
@@ -157,7 +157,7 @@ def create_learning_site(name: str, folder: Path, clock: FixedClock) -> Learning
     def complete() -> None:
         for user in users:
             site.courses.enrol(course, user)
-            site.courses.do(course, user)
+            site.courses.complete_activity(course, user)
 
     own = {"known_user": KNOWN, "framework": framework, "completions": {"report": site.reports.add()}}
     lms = {"driver": "moodle-rest", "url": "https://moodle.example", "token_file": "token", "moodle": own}

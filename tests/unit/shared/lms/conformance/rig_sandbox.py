@@ -39,7 +39,7 @@ async def open_account_rig(driver: str, folder: Path) -> AsyncIterator[Rig]:
         seen=get_account,
         seen_jobs=lambda idnumber: [JobAssignment(*row.values()) for row in site.jobs(idnumber)],
         number_of_accounts=lambda: len(site.accounts()),
-        outage=site.outage,
+        outage=site.set_outage,
         lose_next_reply=None,
     )
     await writer.close()
@@ -58,5 +58,5 @@ def create_learning_site(name: str, folder: Path, clock: FixedClock) -> Learning
 
     settings = {"driver": name, "url": "http://lms.example", "token_file": "token"}
     return LearningSite(
-        settings, httpx2.ASGITransport(create_app(site, token=TOKEN)), list_completion_days, site.outage
+        settings, httpx2.ASGITransport(create_app(site, token=TOKEN)), list_completion_days, site.set_outage
     )

@@ -15,11 +15,11 @@ from sandbox.totara.users import as_day
 from shared.clock import LONDON, FixedClock
 from shared.config.lms import LmsSettings
 from shared.errors import LmsUnavailableError
-from shared.lms.products.totara.drop_folder import FolderSlot
+from shared.lms.products.totara.drop_folder import LocalDropFolder
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
-from shared.lms.products.totara.hr_import.state import Memory
+from shared.lms.products.totara.hr_import.state import ImportState
 from shared.lms.products.totara.hr_import.writer import HrImport
-from shared.lms.products.totara.plugin_client import Plugin, plugin_of
+from shared.lms.products.totara.plugin_client import PluginClient, create_plugin_client
 from shared.lms.products.totara.settings import GraphqlSettings, HrImportSettings
 from shared.lms.writer_port import Candidate, JobAssignment
 from tests.unit.shared.lms.conformance.rigs import LEARNER, OTHER_TRUSTS_LEARNER, LearningSite, Rig
@@ -58,9 +58,9 @@ def new_graphql(site: SandboxTotara, settings: LmsSettings = GRAPHQL, **more: An
     return TotaraGraphql(settings, lambda: site.settings.client_secret, transport=transport, **more)
 
 
-def new_plugin(site: SandboxTotara, settings: LmsSettings = GRAPHQL) -> Plugin:
+def new_plugin(site: SandboxTotara, settings: LmsSettings = GRAPHQL) -> PluginClient:
     """The bridge's plugin at the site, likewise."""
-    return plugin_of(settings, lambda: site.settings.client_secret, httpx2.ASGITransport(create_app(site)))
+    return create_plugin_client(settings, lambda: site.settings.client_secret, httpx2.ASGITransport(create_app(site)))
 
 
 def seen(site: SandboxTotara, idnumber: str) -> Candidate | None:
@@ -125,22 +125,22 @@ def graphql_rig(folder: Path) -> Rig:
     )
 
 
-class AwaySlot(FolderSlot):
+class AwaySlot(LocalDropFolder):
     """A folder on a share that can be away."""
 
     away = False
 
-    async def pending(self, name: str) -> bool:
+    async def is_pending(self, name: str) -> bool:
         self._there()
-        return await super().pending(name)
+        return await super().is_pending(name)
 
-    async def place(self, name: str, content: bytes) -> None:
+    async def deliver(self, name: str, content: bytes) -> None:
         self._there()
-        await super().place(name, content)
+        await super().deliver(name, content)
 
-    async def report(self, pattern: str) -> bytes | None:
+    async def read_report(self, pattern: str) -> bytes | None:
         self._there()
-        return await super().report(pattern)
+        return await super().read_report(pattern)
 
     def _there(self) -> None:
         if self.away:
@@ -163,7 +163,7 @@ class ImportSite:
 
     async def start(self, former: Path = Path("none")) -> HrImport:
         """A process of the bridge, with what an earlier one left behind."""
-        return HrImport(IMPORT, self.slot, self.clock, memory=await Memory.recall(self.shelf, former))
+        return HrImport(IMPORT, self.slot, self.clock, state=await ImportState.load(self.shelf, former))
 
     def run(self) -> None:
         """Let the scheduled tasks import and export."""

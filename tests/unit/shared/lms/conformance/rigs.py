@@ -65,7 +65,7 @@ class LearningSite:
     """Has ``LEARNER`` and ``OTHER_TRUSTS_LEARNER`` complete ``FIRE`` now. Needed for a feed."""
 
     def load_settings(self, folder: Path) -> LmsSettings:
-        return LmsSettings.model_validate(self.lms).beside(folder)
+        return LmsSettings.model_validate(self.lms).resolve_paths(folder)
 
 
 def list_driver_names(capabilities: Capability) -> list[str]:

@@ -8,7 +8,7 @@ import pytest
 
 from shared.errors import LmsUnavailableError
 from shared.lms.product import Capability
-from shared.lms.writer_port import Account, Answer, JobAssignment, ProfileField, Sought, TellsLater
+from shared.lms.writer_port import Account, OperationResult, JobAssignment, ProfileField, AccountSearchCriteria, SupportsDeferredResults
 from tests.unit.shared.lms.conformance.rigs import Rig, list_driver_names, load_harness
 
 FERN = Account(
@@ -45,18 +45,18 @@ async def rig(driver: str, tmp_path: Path) -> AsyncIterator[Rig]:
         yield rig
 
 
-async def outcome(rig: Rig, answers: list[Answer]) -> list[str]:
+async def outcome(rig: Rig, answers: list[OperationResult]) -> list[str]:
     """What became of each, in the end."""
     await rig.settle()
     if rig.answers_at_once:
         assert {answer.status for answer in answers} <= {"applied", "rejected"}
         return [answer.status for answer in answers]
-    if not isinstance(rig.accounts, TellsLater):
-        return ["applied" if answer.taken else "rejected" for answer in answers]
-    told = {one.answer.status for one in await rig.accounts.news()}
-    await rig.accounts.noted()
+    if not isinstance(rig.accounts, SupportsDeferredResults):
+        return ["applied" if answer.is_successful else "rejected" for answer in answers]
+    told = {one.result.status for one in await rig.accounts.fetch_deferred_results()}
+    await rig.accounts.acknowledge_results()
     assert told <= {"applied", "rejected"}
-    return ["applied" if answer.taken and "rejected" not in told else "rejected" for answer in answers]
+    return ["applied" if answer.is_successful and "rejected" not in told else "rejected" for answer in answers]
 
 
 @every_driver
@@ -159,7 +159,7 @@ async def test_an_empty_batch_has_no_answers(rig: Rig) -> None:
     assert await rig.accounts.update_account([]) == []
     assert await rig.accounts.suspend([]) == []
     assert await rig.accounts.reactivate([]) == []
-    assert await rig.accounts.candidates([]) == []
+    assert await rig.accounts.find_candidates([]) == []
 
 
 @every_driver
@@ -189,14 +189,14 @@ async def test_a_reply_that_is_lost_leaves_the_outcome_unknown_and_makes_nobody_
 @every_driver
 async def test_an_account_of_other_making_is_found_and_can_be_taken_over(rig: Rig) -> None:
     if not rig.answers_at_once:
-        assert await rig.accounts.candidates([Sought("999-9000001", last_name="Mockford")]) == [[]]
+        assert await rig.accounts.find_candidates([AccountSearchCriteria("999-9000001", last_name="Mockford")]) == [[]]
         return
     await rig.accounts.ensure_account([replace(ZOE, idnumber="by-hand")])
-    sought = Sought("999-9000002", username=ZOE.username, email=ZOE.email.upper(), last_name="Mockford")
-    ((found,),) = await rig.accounts.candidates([sought])
+    sought = AccountSearchCriteria("999-9000002", username=ZOE.username, email=ZOE.email.upper(), last_name="Mockford")
+    ((found,),) = await rig.accounts.find_candidates([sought])
     assert (found.idnumber, found.first_name) == ("by-hand", "Zo\u00eb")
-    assert (await rig.accounts.adopt(found.lms_id, "999-9000002")).taken
-    assert (await rig.accounts.adopt(found.lms_id, "999-9000002")).taken
+    assert (await rig.accounts.adopt(found.lms_id, "999-9000002")).is_successful
+    assert (await rig.accounts.adopt(found.lms_id, "999-9000002")).is_successful
     seen = rig.seen("999-9000002")
     assert seen is not None
     assert seen.lms_id == found.lms_id
@@ -207,8 +207,8 @@ async def test_an_account_that_was_taken_over_can_be_given_back(rig: Rig) -> Non
     await rig.accounts.ensure_account([replace(ZOE, idnumber="by-hand")])
     made = rig.seen("by-hand")
     assert made is not None
-    assert (await rig.accounts.adopt(made.lms_id, ZOE.idnumber)).taken
-    assert (await rig.accounts.adopt(made.lms_id, "by-hand", instead_of=ZOE.idnumber)).taken
+    assert (await rig.accounts.adopt(made.lms_id, ZOE.idnumber)).is_successful
+    assert (await rig.accounts.adopt(made.lms_id, "by-hand", instead_of=ZOE.idnumber)).is_successful
     assert (rig.seen("by-hand"), rig.seen(ZOE.idnumber)) == (made, None)
 
 
@@ -219,7 +219,7 @@ async def test_a_user_name_that_somebody_else_has_is_refused_by_that_name(rig: R
     (answer,) = await rig.accounts.ensure_account([clash])
     await rig.settle()
     if rig.answers_at_once:
-        assert answer == Answer("rejected", "username-taken")
+        assert answer == OperationResult("rejected", "username-taken")
     else:
         refused = [one for one in await rig.accounts.news() if one.answer.status == "rejected"]
         assert [(one.key, one.answer.code) for one in refused] == [(FERN.idnumber, "username-taken")]
@@ -234,14 +234,14 @@ PORTER = JobAssignment("999-41", FERN.idnumber, "Porter", start="2026-01-05", or
 @job_drivers
 async def test_a_job_is_made_changed_and_taken_away(rig: Rig) -> None:
     await outcome(rig, await rig.accounts.ensure_account([FERN]))
-    assert (await rig.jobs.put_job_assignment([PORTER]))[0].taken
+    assert (await rig.jobs.put_job_assignment([PORTER]))[0].is_successful
     await rig.settle()
     assert rig.seen_jobs(FERN.idnumber) == [PORTER]
-    assert (await rig.jobs.put_job_assignment([replace(PORTER, full_name="Head Porter")]))[0].taken
+    assert (await rig.jobs.put_job_assignment([replace(PORTER, full_name="Head Porter")]))[0].is_successful
     await rig.settle()
     assert [job.full_name for job in rig.seen_jobs(FERN.idnumber)] == ["Head Porter"]
     for _ in range(2):
-        assert (await rig.jobs.remove_job_assignment([PORTER]))[0].taken
+        assert (await rig.jobs.remove_job_assignment([PORTER]))[0].is_successful
         await rig.settle()
     assert rig.seen_jobs(FERN.idnumber) == []
 
@@ -251,8 +251,8 @@ async def test_a_job_has_the_manager_it_names(rig: Rig) -> None:
     await outcome(rig, await rig.accounts.ensure_account([FERN, ZOE]))
     head = JobAssignment("999-42", ZOE.idnumber, "Head Porter", start="2026-01-05")
     managed = replace(PORTER, manager=ZOE.idnumber, manager_job="999-42")
-    assert (await rig.jobs.put_job_assignment([head]))[0].taken
+    assert (await rig.jobs.put_job_assignment([head]))[0].is_successful
     await rig.settle()
-    assert (await rig.jobs.put_job_assignment([managed]))[0].taken
+    assert (await rig.jobs.put_job_assignment([managed]))[0].is_successful
     await rig.settle()
     assert rig.seen_jobs(FERN.idnumber) == [managed]

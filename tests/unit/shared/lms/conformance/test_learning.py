@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from shared.clock import FixedClock
-from shared.config.secret_file import secret
+from shared.config.secret_file import create_secret_reader
 from shared.errors import LmsUnavailableError
 from shared.lms.account_settings import LinkSettings
 from shared.lms.contexts import WriterContext
@@ -41,7 +41,7 @@ async def writer(driver: str, site: LearningSite, tmp_path: Path) -> AsyncIterat
         folder=tmp_path,
         clock=FixedClock(NOW),
         records=Records(LEARNER),
-        open_secret=partial(secret, VPD),
+        open_secret=partial(create_secret_reader, VPD),
         transport=site.transport,
     )
     writer = await get_driver(driver).create_writer(context)
@@ -53,7 +53,7 @@ async def writer(driver: str, site: LearningSite, tmp_path: Path) -> AsyncIterat
 @every_driver
 async def test_a_completion_sent_twice_is_held_once_with_its_day(site: LearningSite, writer: Learning) -> None:
     for _ in range(2):
-        assert [result.taken for result in await writer.record_completion([FIRE])] == [True]
+        assert [result.is_successful for result in await writer.record_completion([FIRE])] == [True]
     assert site.list_completion_days() == [FIRE.completed_on]
 
 

@@ -8,18 +8,18 @@ from pathlib import Path
 import pytest
 
 from shared.clock import FixedClock
-from shared.config.secret_file import secret
+from shared.config.secret_file import create_secret_reader
 from shared.errors import LmsUnavailableError
 from shared.lms.contexts import ReaderContext
-from shared.lms.product import Feed, Reads
-from shared.lms.reader_port import Changes, ReadCompletion, ReadSoFar, Row
+from shared.lms.product import Feed, FeedContent
+from shared.lms.reader_port import Changes, ReadCompletion, ReportProgress, ReportRow
 from shared.lms.registry import list_feeds
 from tests.unit.shared.lms.conformance.rigs import LEARNER, NOW, VPD, load_harness
 
 COMPLETION = (LEARNER.idnumber, "FIRE", NOW)
 
 
-def feeds_of(reads: Reads) -> pytest.MarkDecorator:
+def feeds_of(reads: FeedContent) -> pytest.MarkDecorator:
     """Parametrise a test with the feeds that declare any of these."""
     return pytest.mark.parametrize("feed", [feed for feed in list_feeds() if feed.reads & reads], ids=lambda f: f.name)
 
@@ -29,11 +29,11 @@ class MemoryStore:
 
     def __init__(self) -> None:
         self.cursor = ""
-        self.progress: dict[int, ReadSoFar] = {}
-        self.rows: set[Row] = set()
+        self.progress: dict[int, ReportProgress] = {}
+        self.rows: set[ReportRow] = set()
         self.completions: list[tuple[str, str, datetime]] = []
         self.certifications: list[str] = []
-        self.reads = Reads(0)
+        self.reads = FeedContent(0)
 
     async def load_cursor(self) -> str:
         return self.cursor
@@ -41,28 +41,28 @@ class MemoryStore:
     async def save_changes(self, changes: Changes) -> None:
         self.cursor = self.cursor if changes.cursor is None else changes.cursor
         for completion in changes.completions:
-            self.reads |= Reads.COMPLETIONS
+            self.reads |= FeedContent.COMPLETIONS
             self.completions.append((completion.user, completion.certification, completion.completed_at))
         for status in changes.statuses:
-            self.reads |= Reads.STATUSES
+            self.reads |= FeedContent.STATUSES
             if status.completed_at:
                 self.completions.append(
                     (status.user, status.certification, datetime.fromisoformat(status.completed_at))
                 )
         if changes.certifications is not None:
-            self.reads |= Reads.CERTIFICATIONS
+            self.reads |= FeedContent.CERTIFICATIONS
             self.certifications = [certification.idnumber for certification in changes.certifications]
 
-    async def load_report_progress(self, report: int) -> ReadSoFar | None:
+    async def load_report_progress(self, report: int) -> ReportProgress | None:
         return self.progress.get(report)
 
-    async def save_report_progress(self, report: int, progress: ReadSoFar) -> None:
+    async def save_report_progress(self, report: int, progress: ReportProgress) -> None:
         self.progress[report] = progress
 
-    async def find_unseen_rows(self, rows: Sequence[Row]) -> list[Row]:
+    async def find_unseen_rows(self, rows: Sequence[ReportRow]) -> list[ReportRow]:
         return sorted(set(rows) - self.rows)
 
-    async def save_report_rows(self, completions: Mapping[Row, ReadCompletion]) -> None:
+    async def save_report_rows(self, completions: Mapping[ReportRow, ReadCompletion]) -> None:
         self.rows |= set(completions)
         await self.save_changes(Changes(completions=list(completions.values())))
 
@@ -79,7 +79,7 @@ class Poller:
 
     async def poll(self) -> None:
         self.clock.set(self.clock.now() + timedelta(hours=1))
-        context = ReaderContext(VPD, self.settings, self.clock, self.store, partial(secret, VPD), self.site.transport)
+        context = ReaderContext(VPD, self.settings, self.clock, self.store, partial(create_secret_reader, VPD), self.site.transport)
         reader = self.feed.create_reader(context)
         try:
             assert await reader.read() is False
@@ -92,27 +92,27 @@ def poller(feed: Feed, tmp_path: Path) -> Poller:
     return Poller(feed, tmp_path)
 
 
-@feeds_of(Reads.COMPLETIONS | Reads.STATUSES)
+@feeds_of(FeedContent.COMPLETIONS | FeedContent.STATUSES)
 async def test_a_completion_is_read_once_and_other_trusts_are_left_out(poller: Poller) -> None:
     for _ in range(2):
         await poller.poll()
         assert poller.store.completions == [COMPLETION]
 
 
-@feeds_of(Reads.COMPLETIONS | Reads.STATUSES)
+@feeds_of(FeedContent.COMPLETIONS | FeedContent.STATUSES)
 async def test_a_cursor_of_another_product_starts_a_full_read(poller: Poller) -> None:
     poller.store.cursor = "left by another product"
     await poller.poll()
     assert poller.store.completions == [COMPLETION]
 
 
-@feeds_of(Reads.CERTIFICATIONS)
+@feeds_of(FeedContent.CERTIFICATIONS)
 async def test_the_certifications_are_listed(poller: Poller) -> None:
     await poller.poll()
     assert poller.store.certifications == ["FIRE"]
 
 
-@feeds_of(~Reads(0))
+@feeds_of(~FeedContent(0))
 async def test_an_outage_stores_nothing_and_the_next_poll_brings_what_the_feed_declares(poller: Poller) -> None:
     poller.site.outage(True)
     with pytest.raises(LmsUnavailableError):

@@ -7,7 +7,7 @@ import pytest
 
 from shared.errors import ConfigurationError
 from shared.lms.files import LmsProfile, load_lms_profile, read_completions, validate_lms_file
-from shared.lms.files.certifications import CertificationReading
+from shared.lms.files.certifications import CertificationRowParser
 
 REPORT = load_lms_profile("totara-certification-report")
 HISTORY = load_lms_profile("totara-certification-history")
@@ -16,7 +16,7 @@ DONE = "3 Mar 2026 at 14:05"
 
 
 def take(profile: LmsProfile = REPORT, **values: str) -> tuple[dict[str, str], list[tuple[str, str]]]:
-    fields, wrong = CertificationReading(profile, "999").take(SAID | values)
+    fields, wrong = CertificationRowParser(profile, "999").parse(SAID | values)
     return fields, [(one.code, one.field) for one in wrong]
 
 
@@ -115,9 +115,9 @@ def test_every_row_of_the_history_is_history_and_has_a_date() -> None:
 
 
 def test_only_a_report_of_what_stands_now_says_who_is_gone() -> None:
-    assert REPORT.current
-    assert not HISTORY.current
-    assert not load_lms_profile("esrbridge-completions").current
+    assert REPORT.is_snapshot
+    assert not HISTORY.is_snapshot
+    assert not load_lms_profile("esrbridge-completions").is_snapshot
 
 
 def test_times_are_those_of_the_profile_s_zone(tmp_path: Path) -> None:

@@ -8,7 +8,7 @@ import pytest
 
 from services.ingest.lms.batch import read_batch
 from services.ingest.non_staff.batch import read_people
-from shared.lms.files import load_lms_profile, non_staff_profile, own_profile, read_completions, validate_lms_file
+from shared.lms.files import load_lms_profile, non_staff_profile, native_profile, read_completions, validate_lms_file
 
 PEOPLE = "reference,kind,first_name,last_name,start"
 FERN = "V-1,volunteer,Fern,Sampleton,02/01/2026"
@@ -66,9 +66,9 @@ def test_ignored_columns_of_a_report_are_named(check):
 
 
 def test_a_completions_file_needs_no_optional_column(check):
-    status, faults, rows = check(f"{COMPLETIONS}\nC1,999-1,FIRE,01/03/2026\n", own_profile())
+    status, faults, rows = check(f"{COMPLETIONS}\nC1,999-1,FIRE,01/03/2026\n", native_profile())
     assert (status, faults, rows[0]["completed_at"]) == ("valid", (), "2026-03-01T00:00:00")
-    _, _, rows = check(f"{COMPLETIONS},Expiry date\nC1,999-1,FIRE,01/03/2026,01/03/2028\n", own_profile())
+    _, _, rows = check(f"{COMPLETIONS},Expiry date\nC1,999-1,FIRE,01/03/2026,01/03/2028\n", native_profile())
     assert rows[0]["expires_on"] == "2028-03-01"
 
 
@@ -106,7 +106,7 @@ def test_a_request_with_the_month_first_is_refused_for_that():
     ],
 )
 def test_an_impossible_date_is_a_fault_of_its_row(check, completed, expires, column):
-    _, faults, _ = check(f"{COMPLETIONS},expires_on\nC1,999-1,FIRE,{completed},{expires}\n", own_profile())
+    _, faults, _ = check(f"{COMPLETIONS},expires_on\nC1,999-1,FIRE,{completed},{expires}\n", native_profile())
     assert list_places(faults) == [("L110", 2, column)]
     _, faults, _ = check(
         f"{REPORT}\n999-1,FIRE,{completed},{expires}\n", load_lms_profile("totara-certification-report")
@@ -115,7 +115,7 @@ def test_an_impossible_date_is_a_fault_of_its_row(check, completed, expires, col
 
 
 def test_a_completion_with_an_impossible_date_can_be_withdrawn(check):
-    assert check(f"{COMPLETIONS},withdrawn\nC1,999-1,FIRE,01/01/1970,yes\n", own_profile())[:2] == ("valid", ())
+    assert check(f"{COMPLETIONS},withdrawn\nC1,999-1,FIRE,01/01/1970,yes\n", native_profile())[:2] == ("valid", ())
 
 
 # Code pages
@@ -159,14 +159,14 @@ def test_an_unexpected_error_in_one_row_is_a_fault_of_that_row(check, monkeypatc
             raise OverflowError(text)
         return text
 
-    monkeypatch.setattr("shared.lms.files.non_staff.plain", fail_on_rowan)
+    monkeypatch.setattr("shared.lms.files.non_staff.normalise_typography", fail_on_rowan)
     _, faults, rows = check(f"{PEOPLE}\nV-2,bank,Rowan,Mockford,02/01/2026\n{FERN}\n")
     assert (list_places(faults), "Rowan" in faults[0].text, len(rows)) == ([("UNEXPECTED", 2, None)], False, 2)
 
 
 def test_ids_of_esr_that_a_program_wrote_as_decimals_are_whole_numbers(check):
     assert check(f"{PEOPLE},organisation_id\n{FERN},500001.0\n")[2][0]["organisation_id"] == "500001"
-    _, _, rows = check(f"{COMPLETIONS}\nC1,9000001.0,FIRE,01/03/2026\n", replace(own_profile(), person="person_id"))
+    _, _, rows = check(f"{COMPLETIONS}\nC1,9000001.0,FIRE,01/03/2026\n", replace(native_profile(), person="person_id"))
     assert rows[0]["user_idnumber"] == "9000001"
 
 

@@ -7,16 +7,16 @@ from typing import Any
 
 import pytest
 
-from services.competency.announce import announce, fate_of
+from services.competency.announce import publish_decision, line_outcome
 from services.competency.domain import Catalogue, Definition, decide
-from services.ingest.domain import TRUST, File, Ruling, rule
-from services.ingest.lms.batch import Batch, TooManyError
+from services.ingest.domain import TRUST_STREAM, StreamFile, AdmissionDecision, decide_admissions
+from services.ingest.lms.batch import Batch, BatchTooLargeError
 from services.ingest.non_staff.batch import COLUMNS, read_people
-from services.ingest.non_staff.files import NonStaffFiles
-from services.ingest.source import Line, Place
+from services.ingest.non_staff.files import NonStaffFileSource
+from services.ingest.source import SourceLine, FileOffset
 from shared import config, events
 from shared.accounting import Fate
-from shared.db.unit import Unit
+from shared.db.unit import UnitOfWork
 from shared.errors import ConfigurationError
 from shared.facts import Fact, Version
 from shared.lms.files import validate_lms_file
@@ -33,8 +33,8 @@ def put(folder: Path, *rows: str, header: str = HEADER) -> Path:
     return path
 
 
-def lines(path: Path) -> list[Line]:
-    return list(NonStaffFiles().lines(path, path.name, Place()))
+def lines(path: Path) -> list[SourceLine]:
+    return list(NonStaffFileSource().read_records(path, path.name, FileOffset()))
 
 
 def test_a_row_puts_someone_on_the_list_with_dates_in_our_form(tmp_path: Path) -> None:
@@ -95,10 +95,10 @@ def test_what_is_no_address_is_left_out_with_a_warning(tmp_path: Path, said: str
 
 def test_the_file_is_checked_before_anything_of_it_is_taken(tmp_path: Path) -> None:
     sound = put(tmp_path, "V1,bank,Orla,Specimen,2026-01-01,,,")
-    checked = NonStaffFiles().check(sound, "list.csv", "999")
-    assert (checked.stream, checked.kind, checked.records, checked.faults) == (TRUST, "non_staff", 1, ())
+    checked = NonStaffFileSource().check(sound, "list.csv", "999")
+    assert (checked.stream, checked.kind, checked.records, checked.faults) == (TRUST_STREAM, "non_staff", 1, ())
     for wrong in ("reference,kind", HEADER + ",position"):
-        assert NonStaffFiles().check(put(tmp_path, header=wrong), "list.csv", "999").faults[0].code == "L002"
+        assert NonStaffFileSource().check(put(tmp_path, header=wrong), "list.csv", "999").faults[0].code == "L002"
 
 
 def test_validate_counts_rows_as_people_who_are_not_in_esr(tmp_path: Path) -> None:
@@ -107,11 +107,11 @@ def test_validate_counts_rows_as_people_who_are_not_in_esr(tmp_path: Path) -> No
 
 
 def test_lists_may_come_in_any_order_and_wait_for_no_number() -> None:
-    def file(number: int, status: Any) -> File:
-        return File(f"{number}.csv", "x", number, number, "changes", status)
+    def file(number: int, status: Any) -> StreamFile:
+        return StreamFile(f"{number}.csv", "x", number, number, "changes", status)
 
     late = file(3, "checked")
-    assert rule(TRUST, [file(9, "complete"), late]) == [Ruling(late, "ready")]
+    assert decide_admissions(TRUST_STREAM, [file(9, "complete"), late]) == [AdmissionDecision(late, "ready")]
 
 
 def test_rows_reach_people_and_nobody_else() -> None:
@@ -173,7 +173,7 @@ def test_a_request_with_what_is_no_address_is_taken_without_it() -> None:
 
 
 def test_a_request_with_too_many_people_is_refused() -> None:
-    with pytest.raises(TooManyError):
+    with pytest.raises(BatchTooLargeError):
         read_people(said(*[SOUND] * 5001))
     assert "birth_date" in COLUMNS
 
@@ -195,9 +195,9 @@ def test_a_completion_of_someone_who_is_not_in_esr_is_never_told_to_esr() -> Non
         }
         fact = Fact("999", "completion", f"999-{person}|FIRE|{at}", "", person, Version("C.csv", 7, 2), data)
         (decision,) = decide(True, [fact], catalogue, {}).values()
-        unit = Unit(None, 0)  # type: ignore[arg-type]
-        announce(unit, ("999", person), decision, None, 1, events.Cause("", "", 0))
-        outcome[person] = (decision.verdict, fate_of(decision), [message.type for message in unit.messages])
+        unit = UnitOfWork(None, 0)  # type: ignore[arg-type]
+        publish_decision(unit, ("999", person), decision, None, 1, events.Cause("", "", 0))
+        outcome[person] = (decision.verdict, line_outcome(decision), [message.type for message in unit.messages])
     assert outcome == {
         "N-V1": ("not_staff", Fate.IGNORED_NOT_USED, []),
         "9000001": ("to_esr", None, ["competency.CertificationCompleted"]),

@@ -6,7 +6,7 @@ import pytest
 
 from shared.config import load_config
 from shared.errors import ConfigurationError
-from shared.lms.files import NON_STAFF, OWN, is_lms_profile, lms_profiles, load_lms_profile
+from shared.lms.files import NON_STAFF, NATIVE_PROFILE_NAME, is_lms_profile, list_lms_profiles, load_lms_profile
 
 SOUND = """
 lms_profile: ours
@@ -32,8 +32,8 @@ def put(folder: Path, text: str) -> Path:
 
 def test_the_built_in_profiles_load() -> None:
     totara = ["totara-certification-history", "totara-certification-report", "totara-standings"]
-    assert lms_profiles() == [OWN, NON_STAFF, *totara]
-    for name in lms_profiles():
+    assert list_lms_profiles() == [NATIVE_PROFILE_NAME, NON_STAFF, *totara]
+    for name in list_lms_profiles():
         profile = load_lms_profile(name)
         assert profile.name == name
         named = {field.name for field in profile.fields}
@@ -70,13 +70,13 @@ columns:
   certification_idnumber: {header: c, needed: value}
   completed_at: {header: d, needed: value}
 """
-    profile, own = load_lms_profile(put(tmp_path, short)), load_lms_profile(OWN)
+    profile, own = load_lms_profile(put(tmp_path, short)), load_lms_profile(NATIVE_PROFILE_NAME)
     for setting in ("encoding", "delimiter", "quote", "person", "zone", "formats"):
         assert getattr(profile, setting) == getattr(own, setting)
 
 
 def test_a_profile_tells_by_itself_whether_it_is_of_completions_or_of_esr_files(tmp_path: Path) -> None:
-    assert is_lms_profile(OWN)
+    assert is_lms_profile(NATIVE_PROFILE_NAME)
     assert is_lms_profile(put(tmp_path, SOUND))
     assert not is_lms_profile("esr-cstf")
     assert not is_lms_profile("shared/esr/profiles/esr-cstf.yaml")
@@ -126,7 +126,7 @@ def test_the_profile_shown_in_the_documentation_loads(tmp_path: Path) -> None:
     shown = document.split("```yaml\n")[1].split("```")[0]
     profile = load_lms_profile(put(tmp_path, shown))
     assert (profile.name, profile.encoding, profile.further_columns) == ("our-lms", "windows-1252", "ignore")
-    assert all(name in document for name in lms_profiles())
+    assert all(name in document for name in list_lms_profiles())
 
 
 def test_an_unknown_name_is_told_with_the_known_ones() -> None:
@@ -151,4 +151,4 @@ def test_a_trust_names_its_profile_beside_bridge_yaml(tmp_path: Path) -> None:
     )
     ours, other = load_config(tmp_path / "bridge.yaml").trusts
     assert load_lms_profile(ours.lms.completions_profile).name == "ours"
-    assert other.lms.completions_profile == OWN
+    assert other.lms.completions_profile == NATIVE_PROFILE_NAME

@@ -16,13 +16,13 @@ from shared.esr import validate_file
 from shared.esr.faults import RecordCode
 from shared.lms.files import (
     FIELDS,
-    OWN,
+    NATIVE_PROFILE_NAME,
     SUBJECTS,
     LmsProfile,
     LmsValidation,
-    Reading,
+    RowParser,
     UnreadableFileError,
-    lms_profiles,
+    list_lms_profiles,
     load_lms_profile,
     read_completions,
     validate_lms_file,
@@ -30,7 +30,7 @@ from shared.lms.files import (
 from shared.lms.files.profile import Field
 from shared.lms.files.reading import derived_reference
 
-OURS = load_lms_profile(OWN)
+OURS = load_lms_profile(NATIVE_PROFILE_NAME)
 REPORT = load_lms_profile("totara-certification-report")
 TOTARA = replace(
     REPORT,
@@ -47,7 +47,7 @@ CODES = {*LmsCode, RecordCode.R106}
 
 
 def take(profile: LmsProfile = OURS, vpd: str = "999", **values: str) -> tuple[dict[str, str], list[tuple[str, str]]]:
-    fields, wrong = Reading(profile, vpd).take(SAID | values)
+    fields, wrong = RowParser(profile, vpd).parse(SAID | values)
     return fields, [(one.code, one.field) for one in wrong]
 
 
@@ -187,13 +187,13 @@ def test_a_fixed_value_stands_in_every_completion() -> None:
 
 
 def test_a_fault_names_our_field_and_the_column_and_repeats_no_value() -> None:
-    _, wrong = Reading(TOTARA, "999").take({"completed_at": "Canary", "user_idnumber": "Canary"})
+    _, wrong = RowParser(TOTARA, "999").parse({"completed_at": "Canary", "user_idnumber": "Canary"})
     assert {one.text for one in wrong} == {
         f"completed_at (column 'Completion Date'): {LmsCode.L103.meaning}",
         f"user_idnumber (column 'User ID Number'): {LmsCode.L102.meaning}",
         f"certification_idnumber (column 'Certification ID Number'): {LmsCode.L101.meaning}",
     }
-    _, wrong = Reading(OURS, "999").take(SAID | {"completed_at": "Canary"})
+    _, wrong = RowParser(OURS, "999").parse(SAID | {"completed_at": "Canary"})
     assert [one.text for one in wrong] == [f"completed_at: {LmsCode.L103.meaning}"]
 
 
@@ -305,7 +305,7 @@ def test_a_result_has_what_a_result_for_an_esr_file_has(tmp_path: Path) -> None:
     assert set(returned.__dataclass_fields__) <= {name for name in dir(found) if name[0] != "_"}
 
 
-@pytest.mark.parametrize("name", lms_profiles())
+@pytest.mark.parametrize("name", list_lms_profiles())
 @given(content=st.binary(max_size=300), headed=st.booleans(), bytes_of=st.sampled_from(["any", "text"]), seed=st.data())
 def test_any_bytes_end_in_a_result_with_named_codes_only(
     name: str,
@@ -319,7 +319,7 @@ def test_any_bytes_end_in_a_result_with_named_codes_only(
     if bytes_of == "text":
         content = seed.draw(st.text(st.sampled_from('ab,"\n\r-:9 \0é/2026'), max_size=300)).encode()
     path = tmp_path_factory.mktemp("any") / "any.csv"
-    header = HEADER if name == OWN else TOTARA_HEADER
+    header = HEADER if name == NATIVE_PROFILE_NAME else TOTARA_HEADER
     path.write_bytes(header.encode() + b"\n" + content if headed else content)
     found = validate_lms_file(path, profile, vpd="999")
     assert set(found.fault_counts) <= CODES

@@ -17,7 +17,7 @@ from shared.clock import FixedClock
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.files.writer import FilesDriver
 from shared.lms.products.sandbox.writer import SandboxDriver
-from shared.lms.writer_port import Account, Answer, Candidate, Certification, Evidence, ProfileField
+from shared.lms.writer_port import Account, OperationResult, Candidate, Certification, Evidence, ProfileField
 
 Driver = SandboxDriver | FilesDriver
 
@@ -112,13 +112,13 @@ async def test_an_empty_batch_has_no_answers(port: Driver) -> None:
 
 
 async def test_each_member_of_a_batch_has_an_answer_of_its_own(port: Driver) -> None:
-    assert [one.taken for one in await port.ensure_account([ZOE, TOM])] == [True, True]
+    assert [one.is_successful for one in await port.ensure_account([ZOE, TOM])] == [True, True]
     both = [ZOE.idnumber, TOM.idnumber]
-    assert [one.taken for one in await port.suspend(both)] == [True, True]
-    assert [one.taken for one in await port.reactivate(both)] == [True, True]
-    assert [one.taken for one in await port.update_account([TOM, ZOE])] == [True, True]
-    assert [one.taken for one in await port.record_completion([fire(), fire(TOM.idnumber)])] == [True, True]
-    assert [one.taken for one in await port.add_evidence([evidence(), evidence(TOM.idnumber)])] == [True, True]
+    assert [one.is_successful for one in await port.suspend(both)] == [True, True]
+    assert [one.is_successful for one in await port.reactivate(both)] == [True, True]
+    assert [one.is_successful for one in await port.update_account([TOM, ZOE])] == [True, True]
+    assert [one.is_successful for one in await port.record_completion([fire(), fire(TOM.idnumber)])] == [True, True]
+    assert [one.is_successful for one in await port.add_evidence([evidence(), evidence(TOM.idnumber)])] == [True, True]
 
 
 @pytest.mark.parametrize("operation", OPERATIONS)
@@ -131,8 +131,8 @@ async def test_repeating_an_operation_is_harmless(port: Driver, operation: str) 
 
 async def test_an_achievement_without_an_end_is_taken(port: Driver) -> None:
     await port.ensure_account([ZOE])
-    assert [one.taken for one in await port.record_completion([fire(expires="")])] == [True]
-    assert [one.taken for one in await port.add_evidence([evidence(expires="")])] == [True]
+    assert [one.is_successful for one in await port.record_completion([fire(expires="")])] == [True]
+    assert [one.is_successful for one in await port.add_evidence([evidence(expires="")])] == [True]
 
 
 async def test_nobody_is_found_under_a_key_that_was_never_used(port: Driver) -> None:
@@ -144,7 +144,7 @@ async def test_a_driver_can_be_closed_unused(port: Driver) -> None:
 
 
 def test_only_a_refusal_leaves_something_to_be_done() -> None:
-    assert [Answer(status).taken for status in ("applied", "accepted", "rejected")] == [True, True, False]
+    assert [OperationResult(status).is_successful for status in ("applied", "accepted", "rejected")] == [True, True, False]
 
 
 # The sandbox
@@ -186,12 +186,12 @@ async def test_one_refused_member_never_stops_the_others(sandbox: SandboxDriver)
 async def test_what_is_meant_for_an_account_that_is_not_there_is_refused(
     sandbox: SandboxDriver, operation: str
 ) -> None:
-    assert await OPERATIONS[operation](sandbox) == [Answer("rejected", "unknown-account")]
+    assert await OPERATIONS[operation](sandbox) == [OperationResult("rejected", "unknown-account")]
 
 
 async def test_a_completion_is_held_by_the_lms_with_its_days(sandbox: SandboxDriver, lms: SandboxLms) -> None:
     await sandbox.ensure_account([ZOE])
-    assert await sandbox.record_completion([fire()]) == [Answer("applied", "certified")]
+    assert await sandbox.record_completion([fire()]) == [OperationResult("applied", "certified")]
     held = [held for several in lms.certifications(ZOE.idnumber).values() for held in several]
     assert ("FIRE", "2026-03-03", "2027-03-03") in [
         (one.get("certification"), one.get("completed_on"), one.get("expires_on")) for one in held
@@ -201,7 +201,7 @@ async def test_a_completion_is_held_by_the_lms_with_its_days(sandbox: SandboxDri
 async def test_an_unknown_certification_is_refused_by_its_code(sandbox: SandboxDriver) -> None:
     await sandbox.ensure_account([ZOE])
     unknown = Certification(ZOE.idnumber, "COOKING", "2026-03-03", "")
-    assert await sandbox.record_completion([unknown]) == [Answer("rejected", "unknown-certification")]
+    assert await sandbox.record_completion([unknown]) == [OperationResult("rejected", "unknown-certification")]
 
 
 async def test_the_same_evidence_is_added_once(sandbox: SandboxDriver, lms: SandboxLms) -> None:
@@ -212,7 +212,7 @@ async def test_the_same_evidence_is_added_once(sandbox: SandboxDriver, lms: Sand
 
 @pytest.mark.parametrize("operation", OPERATIONS)
 async def test_during_an_outage_the_outcome_is_unknown(sandbox: SandboxDriver, lms: SandboxLms, operation: str) -> None:
-    lms.outage(True)
+    lms.set_outage(True)
     with pytest.raises(LmsUnavailableError, match="503"):
         await OPERATIONS[operation](sandbox)
     with pytest.raises(LmsUnavailableError, match="503"):
@@ -220,7 +220,7 @@ async def test_during_an_outage_the_outcome_is_unknown(sandbox: SandboxDriver, l
 
 
 async def test_an_empty_batch_does_not_bother_the_lms(sandbox: SandboxDriver, lms: SandboxLms) -> None:
-    lms.outage(True)
+    lms.set_outage(True)
     assert await sandbox.ensure_account([]) == []
 
 
@@ -291,7 +291,7 @@ def rows(path: Path) -> list[list[str]]:
 
 
 async def test_a_batch_is_one_file_with_a_header_and_a_row_for_each_member(files: FilesDriver, folder: Path) -> None:
-    assert await files.ensure_account([ZOE, TOM]) == [Answer("accepted")] * 2
+    assert await files.ensure_account([ZOE, TOM]) == [OperationResult("accepted")] * 2
     assert names(folder) == ["ensure_account_999_20260303_0001.csv"]
     assert rows(folder / "ensure_account_999_20260303_0001.csv") == [
         [

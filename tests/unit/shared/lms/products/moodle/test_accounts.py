@@ -10,10 +10,10 @@ import pytest_asyncio
 
 from sandbox.moodle.site import SERVICE_ACCOUNT
 from shared.errors import LmsMisconfiguredError
-from shared.lms.writer_port import Account, Answer, ProfileField, Sought
+from shared.lms.writer_port import Account, OperationResult, ProfileField, AccountSearchCriteria
 from tests.unit.shared.lms.conformance.rig_moodle import KNOWN, Moodle, furnished, moodle, seen, settings
 
-APPLIED = Answer("applied")
+APPLIED = OperationResult("applied")
 ZOE = Account(
     "999-1",
     "zoe",
@@ -38,8 +38,8 @@ async def it(tmp_path: Path) -> AsyncIterator[Moodle]:
         yield made
 
 
-def rejected(code: str) -> Answer:
-    return Answer("rejected", code)
+def rejected(code: str) -> OperationResult:
+    return OperationResult("rejected", code)
 
 
 def with_field(account: Account, name: str, value: str, kind: str = "text") -> Account:
@@ -349,7 +349,7 @@ async def test_how_people_log_in_stays_where_nothing_is_said_of_it(it: Moodle) -
 
 async def test_an_account_that_is_made_and_not_as_wanted_is_known_to_be_there(it: Moodle) -> None:
     (answer,) = await it.driver.ensure_account([with_field(ZOE, "nosuchfield", "x")])
-    assert (answer, answer.there) == (rejected("field-not-kept"), True)
+    assert (answer, answer.account_exists) == (rejected("field-not-kept"), True)
 
 
 async def test_candidates_share_something_and_bring_their_profile_fields(it: Moodle) -> None:
@@ -361,8 +361,8 @@ async def test_candidates_share_something_and_bring_their_profile_fields(it: Moo
         "d": {"idnumber": "", "lastname": "O'Placeholder2"},
     }.items():
         it.site.add_account(username=name, firstname="A", email=f"{name}@t.example", **values)
-    sought = Sought("999-5", username="b", email="ZOE@trust.example", last_name="O'Placeholder", employee_number="EMP7")
-    (found, none) = await it.driver.candidates([sought, Sought("999-6")])
+    sought = AccountSearchCriteria("999-5", username="b", email="ZOE@trust.example", last_name="O'Placeholder", employee_number="EMP7")
+    (found, none) = await it.driver.find_candidates([sought, AccountSearchCriteria("999-6")])
     assert [one.username for one in found] == ["zoe", "emp7", "b", "c"]
     assert found[0] == seen(it.site, "999-1")
     assert dict(found[0].fields) == {
@@ -376,8 +376,8 @@ async def test_candidates_share_something_and_bring_their_profile_fields(it: Moo
 
 async def test_signs_that_stand_for_anything_find_nobody_by_themselves(it: Moodle) -> None:
     await it.driver.ensure_account([ZOE])
-    assert await it.driver.candidates(
-        [Sought("9", email="%", last_name="%"), Sought("8", last_name="_'Placeholder")]
+    assert await it.driver.find_candidates(
+        [AccountSearchCriteria("9", email="%", last_name="%"), AccountSearchCriteria("8", last_name="_'Placeholder")]
     ) == [
         [],
         [],
@@ -385,7 +385,7 @@ async def test_signs_that_stand_for_anything_find_nobody_by_themselves(it: Moodl
 
 
 async def test_the_site_s_own_accounts_are_nobody_s_candidates(it: Moodle) -> None:
-    assert await it.driver.candidates([Sought("9", username="admin", last_name="Site")]) == [[]]
+    assert await it.driver.find_candidates([AccountSearchCriteria("9", username="admin", last_name="Site")]) == [[]]
 
 
 async def test_an_account_is_found_by_its_key(it: Moodle) -> None:
@@ -474,5 +474,5 @@ async def test_an_empty_batch_asks_nothing(it: Moodle) -> None:
     assert await it.driver.ensure_account([]) == []
     assert await it.driver.update_account([]) == []
     assert await it.driver.suspend([]) == await it.driver.reactivate([]) == []
-    assert await it.driver.candidates([]) == []
+    assert await it.driver.find_candidates([]) == []
     assert it.site.calls == []

@@ -155,8 +155,8 @@ async def test_an_address_may_end_in_a_stroke_and_have_a_path(tmp_path: Path) ->
 
 def test_every_finding_stands_in_the_manual() -> None:
     manual = (Path(__file__).parents[6] / "docs" / "lms-moodle.md").read_text(encoding="utf-8")
-    known = {one.code for one in moodle_errors.BARRED.values()}
-    known |= {one.code for one in (moodle_errors.ADDRESS, moodle_errors.SERVICES_OFF, moodle_errors.NOT_MOODLE)}
+    known = {one.code for one in moodle_errors.FINDINGS_BY_CODE.values()}
+    known |= {one.code for one in (moodle_errors.WRONG_URL, moodle_errors.SERVICES_OFF, moodle_errors.NOT_MOODLE)}
     source = Path(moodle_checks.__file__).read_text(encoding="utf-8")
     words = {word for line in source.splitlines() for word in line.split('"')[1::2]}
     known |= {word for word in words if "-" in word and word.replace("-", "").isalpha() and word.islower()}

@@ -10,7 +10,7 @@ from sandbox.moodle import plugin
 from sandbox.moodle.access import FUNCTIONS, PLUGIN
 from sandbox.moodle.site import SandboxMoodle
 from shared.errors import LmsMisconfiguredError
-from shared.lms.writer_port import Answer, Certification
+from shared.lms.writer_port import OperationResult, Certification
 from tests.unit.shared.lms.products.moodle import test_ratings
 from tests.unit.shared.lms.products.moodle.test_ratings import (
     APPLIED,
@@ -72,8 +72,8 @@ async def test_ratings_whose_reply_was_lost_wait_and_are_not_made_twice(desk: De
     await desk.record(replace(FIRE, completed_on="2025-03-02"))
     desk.site.faults.lose_replies = 1
     assert await desk.record(FIRE) == [LOST]
-    assert await desk.record(FIRE) == [Answer("unknown", "not-tried")]
-    desk.clock.now += desk.driver.settling + 1
+    assert await desk.record(FIRE) == [OperationResult("unknown", "not-tried")]
+    desk.clock.now += desk.driver.commit_delay_seconds + 1
     assert await desk.record(FIRE) == [APPLIED]
     assert [note["completed"] for note in desk.notes] == ["2025-03-02", "2026-03-02"]
 
@@ -93,6 +93,6 @@ async def test_a_plugin_of_another_release_is_a_finding(desk: Desk, monkeypatch:
 async def test_accounts_that_are_not_there_are_told_in_one_call(desk: Desk) -> None:
     gone = [f"999-{one}" for one in range(5000, 5300)]
     desk.site.calls.clear()
-    assert await desk.driver.absent(["999-1", *gone]) == gone
+    assert await desk.driver.find_missing_accounts(["999-1", *gone]) == gone
     assert [name for name, _ in desk.site.calls][-1:] == [PLUGIN]
     assert len(desk.site.calls) <= 2

@@ -23,14 +23,14 @@ from sandbox.moodle.site import TOKEN, SandboxMoodle
 from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.moodle.accounts.search import MoodleSearch
 from shared.lms.products.moodle.writer import MoodleRest
-from shared.lms.web_services.client import MoodleCall
-from shared.lms.writer_port import Account, Answer, Sought
+from shared.lms.web_services.client import MoodleClient
+from shared.lms.writer_port import Account, OperationResult, AccountSearchCriteria
 from tests.support.waiting import eventually
 from tests.unit.shared.lms.conformance.rig_moodle import FIELDS, KNOWN, Moodle, Seconds, furnished, moodle, settings
 
-APPLIED = Answer("applied")
-LOST = Answer("unknown", "outcome-unknown")
-NOT_TRIED = Answer("unknown", "not-tried")
+APPLIED = OperationResult("applied")
+LOST = OperationResult("unknown", "outcome-unknown")
+NOT_TRIED = OperationResult("unknown", "not-tried")
 CREATE = "core_user_create_users"
 UPDATE = "core_user_update_users"
 
@@ -45,7 +45,7 @@ OPERATIONS: list[Operation] = [
     lambda lms: lms.suspend(["999-1"]),
     lambda lms: lms.reactivate(["999-1"]),
     lambda lms: lms.find_account("999-1"),
-    lambda lms: lms.candidates([Sought("999-1")]),
+    lambda lms: lms.find_candidates([AccountSearchCriteria("999-1")]),
     lambda lms: lms.adopt("7", "999-1"),
 ]
 
@@ -199,7 +199,7 @@ async def test_a_lost_call_is_made_again_only_after_it_can_no_longer_commit(
     assert await operation(driver) == [LOST]
     transport.on = False
     before = calls(site, CREATE), calls(site, UPDATE)
-    clock.now += driver.settling - 1
+    clock.now += driver.commit_delay_seconds - 1
     assert await operation(driver) == [LOST]
     assert (calls(site, CREATE), calls(site, UPDATE)) == before
     clock.now += 1
@@ -220,7 +220,7 @@ async def test_an_answer_that_fails_moodle_s_own_check_is_looked_up_at_once(it: 
     assert await it.driver.ensure_account([ZOE]) == [APPLIED]
     it.site.faults.invalid_responses = 1
     asked = [replace(ZOE, last_name="New"), replace(ZOE, idnumber="999-9")]
-    assert await it.driver.update_account(asked) == [APPLIED, Answer("rejected", "unknown-account")]
+    assert await it.driver.update_account(asked) == [APPLIED, OperationResult("rejected", "unknown-account")]
     assert it.account("999-1")["changes"] <= 2
     assert calls(it.site, CREATE) == 1
 
@@ -340,7 +340,7 @@ async def test_a_form_of_too_many_variables_or_bytes_does_not_leave_whoever_made
         return httpx2.Response(200, json=[])
 
     transport = httpx2.MockTransport(answer)
-    call = MoodleCall("https://moodle.example", lambda: TOKEN, timeout=1, variables=50, transport=transport)
+    call = MoodleClient("https://moodle.example", lambda: TOKEN, timeout=1, variables=50, transport=transport)
     assert (await call.exchange(UPDATE, [("a", "b")] * 47)).verdict == "done"
     for form in ([("a", "b")] * 48, [("a", "x" * 1_000_000)]):
         with pytest.raises(LmsMisconfiguredError, match="not sent"):
@@ -355,7 +355,7 @@ async def test_who_is_found_by_a_database_that_minds_no_accents_is_compared_agai
         return httpx2.Response(200, json={"users": users, "warnings": []})
 
     transport = httpx2.MockTransport(answer)
-    call = MoodleCall("https://moodle.example", lambda: TOKEN, timeout=1, variables=50, transport=transport)
+    call = MoodleClient("https://moodle.example", lambda: TOKEN, timeout=1, variables=50, transport=transport)
     search = MoodleSearch(call, KNOWN, ZoneInfo("Europe/London"))
     assert [row.id for row in await search.by_email("zoe@t.example")] == [1]
     assert [row.id for row in await search.by_name("lastname", "Zoe")] == [1]
@@ -365,7 +365,7 @@ async def test_who_is_found_by_a_database_that_minds_no_accents_is_compared_agai
 async def test_a_search_that_was_not_done_as_asked_finds_nobody_for_sure() -> None:
     answer = {"users": [{"id": 7}], "warnings": [{"item": "lastname", "warningcode": "invalidfieldparameter"}]}
     transport = httpx2.MockTransport(lambda _: httpx2.Response(200, json=answer))
-    call = MoodleCall("https://moodle.example", lambda: TOKEN, timeout=1, variables=50, transport=transport)
+    call = MoodleClient("https://moodle.example", lambda: TOKEN, timeout=1, variables=50, transport=transport)
     with pytest.raises(LmsMisconfiguredError, match="lastname"):
         await MoodleSearch(call, KNOWN, ZoneInfo("Europe/London")).by_name("lastname", "Zoe")
     await call.close()
@@ -405,7 +405,7 @@ async def test_whatever_gets_lost_each_person_is_there_once_and_as_last_wanted(
     async with moodle(furnished(tmp_path_factory.mktemp("site"))) as it:
         for step in steps:
             await _disturbed(it, *step)
-        it.clock.now += it.driver.settling
+        it.clock.now += it.driver.commit_delay_seconds
         wanted = [replace(ZOE, last_name="Last"), replace(TOM, suspended=True)]
         assert await it.driver.ensure_account(wanted) == [APPLIED] * 2
         assert (people(it.site, "999-1"), people(it.site, "999-2")) == (1, 1)

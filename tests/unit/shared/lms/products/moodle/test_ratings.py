@@ -22,11 +22,11 @@ from shared.lms.products.moodle.learning import notes as moodle_notes
 from shared.lms.products.moodle.learning import ratings as moodle_ratings
 from shared.lms.products.moodle.learning.notes import Note
 from shared.lms.products.moodle.writer import MoodleRest
-from shared.lms.writer_port import Answer, Certification, Evidence
+from shared.lms.writer_port import OperationResult, Certification, Evidence
 from tests.unit.shared.lms.conformance.rig_moodle import FIELDS, KNOWN, Seconds, furnished, settings
 
-APPLIED = Answer("applied")
-LOST = Answer("unknown", "outcome-unknown")
+APPLIED = OperationResult("applied")
+LOST = OperationResult("unknown", "outcome-unknown")
 FIRE = Certification("999-1", "FIRE", "2026-03-02", "2027-03-02")
 ITEM = Evidence("999-1", "E77", "Local <Induction> & more", "2026-03-02", "")
 GRADE = moodle_ratings.GRADE
@@ -43,7 +43,7 @@ class Desk:
     user: int
     fire: int
 
-    async def record(self, *certifications: Certification) -> list[Answer]:
+    async def record(self, *certifications: Certification) -> list[OperationResult]:
         return await self.driver.record_completion(certifications)
 
     @property
@@ -136,7 +136,7 @@ async def test_what_people_note_themselves_is_passed_over(desk: Desk) -> None:
 @pytest.mark.parametrize("certification", ["MOVING", "Fire", "", "FIRE "])
 async def test_a_competency_is_found_in_its_framework_letter_by_letter(desk: Desk, certification: str) -> None:
     unknown = replace(FIRE, certification=certification)
-    assert await desk.record(unknown, FIRE) == [Answer("rejected", "unknown-certification"), APPLIED]
+    assert await desk.record(unknown, FIRE) == [OperationResult("rejected", "unknown-certification"), APPLIED]
 
 
 async def test_accounts_that_moodle_would_rate_all_the_same_are_guarded(desk: Desk) -> None:
@@ -144,14 +144,14 @@ async def test_accounts_that_moodle_would_rate_all_the_same_are_guarded(desk: De
     desk.site.change(desk.user, suspended=1)
     twins = [desk.site.add_account(username=one, email=f"{one}@x.example", idnumber="999-3") for one in ("t1", "t2")]
     assert await desk.record(nobody, FIRE, replace(FIRE, idnumber="999-3")) == [
-        Answer("rejected", "unknown-account"),
-        Answer("rejected", "account-suspended"),
-        Answer("rejected", "idnumber-ambiguous"),
+        OperationResult("rejected", "unknown-account"),
+        OperationResult("rejected", "account-suspended"),
+        OperationResult("rejected", "idnumber-ambiguous"),
     ]
     desk.site.delete(twins[0])
     desk.site.change(desk.user, suspended=0)
     desk.site.delete(desk.user)
-    assert await desk.record(FIRE) == [Answer("rejected", "unknown-account")]
+    assert await desk.record(FIRE) == [OperationResult("rejected", "unknown-account")]
     assert desk.ratings() == 0
 
 
@@ -169,9 +169,9 @@ async def test_the_highest_proficient_value_is_given_unless_another_is_set(desk:
 
 async def test_a_scale_without_the_value_to_give_is_no_reason_to_give_another(desk: Desk) -> None:
     desk.site.competencies.add(desk.framework, "MOVING", ("a", "b"), ())
-    assert await desk.record(replace(FIRE, certification="MOVING")) == [Answer("rejected", "scale-unfit")]
+    assert await desk.record(replace(FIRE, certification="MOVING")) == [OperationResult("rejected", "scale-unfit")]
     high = driver_of(desk.site, desk.clock, framework=desk.framework, grade=3)
-    assert await high.record_completion([FIRE]) == [Answer("rejected", "scale-unfit")]
+    assert await high.record_completion([FIRE]) == [OperationResult("rejected", "scale-unfit")]
     assert [one.code for one in await high.check()] == ["scale-unfit"]
     await high.close()
 
@@ -179,7 +179,7 @@ async def test_a_scale_without_the_value_to_give_is_no_reason_to_give_another(de
 async def test_a_lost_reply_is_unknown_and_the_note_decides_next_time(desk: Desk) -> None:
     desk.site.faults.lose_replies = 1
     moving = replace(FIRE, certification="MOVING")
-    assert await desk.record(FIRE, moving) == [LOST, Answer("unknown", "not-tried")]
+    assert await desk.record(FIRE, moving) == [LOST, OperationResult("unknown", "not-tried")]
     assert await desk.record(FIRE) == [APPLIED]
     assert desk.ratings() == 1
 
@@ -200,7 +200,7 @@ async def test_a_rating_that_may_still_come_is_not_made_again_before_its_time_ha
     driver = MoodleRest(given_settings, FIELDS, lambda: TOKEN, transport=Way(), clock=desk.clock)
     assert await driver.record_completion([FIRE]) == [LOST]
     silent[0] = False
-    desk.clock.now += driver.settling - 1
+    desk.clock.now += driver.commit_delay_seconds - 1
     assert await driver.record_completion([FIRE]) == [LOST]
     desk.clock.now += 2
     assert await driver.record_completion([FIRE]) == [APPLIED]
@@ -212,7 +212,7 @@ async def test_a_lost_race_in_the_database_is_looked_up_and_tried_once_more(desk
     desk.site.faults.conflicts = 1
     assert await desk.record(FIRE) == [APPLIED]
     desk.site.faults.conflicts = 2
-    assert await desk.record(replace(FIRE, completed_on="2027-03-02")) == [Answer("rejected", "write-failed")]
+    assert await desk.record(replace(FIRE, completed_on="2027-03-02")) == [OperationResult("rejected", "write-failed")]
 
 
 async def test_an_answer_moodle_could_not_make_does_not_hide_the_rating(desk: Desk) -> None:
@@ -228,7 +228,7 @@ async def test_several_at_once_rate_one_after_the_other(desk: Desk) -> None:
 
 
 async def test_evidence_has_no_place_unless_one_is_set(desk: Desk) -> None:
-    assert await desk.driver.add_evidence([ITEM, ITEM]) == [Answer("rejected", "no-evidence")] * 2
+    assert await desk.driver.add_evidence([ITEM, ITEM]) == [OperationResult("rejected", "no-evidence")] * 2
     assert await desk.driver.add_evidence([]) == []
     place = desk.site.competencies.add(desk.framework, "PRIOR")
     driver = driver_of(desk.site, desk.clock, framework=desk.framework, evidence_competency="PRIOR")
@@ -246,7 +246,7 @@ async def test_evidence_has_no_place_unless_one_is_set(desk: Desk) -> None:
 async def test_a_place_for_evidence_that_is_not_there_is_found(desk: Desk) -> None:
     driver = driver_of(desk.site, desk.clock, framework=desk.framework, evidence_competency="PRIOR")
     assert [one.code for one in await driver.check()] == ["evidence-competency-unknown"]
-    assert await driver.add_evidence([ITEM]) == [Answer("rejected", "evidence-competency-unknown")]
+    assert await driver.add_evidence([ITEM]) == [OperationResult("rejected", "evidence-competency-unknown")]
     await driver.close()
 
 
@@ -302,19 +302,19 @@ def test_any_note_comes_back_from_its_text_and_holds_no_tag(
     key: str, completed: str, expires: str, reference: str, name: str
 ) -> None:
     note = Note(key, completed, expires, reference, name)
-    text = moodle_notes.written(note)
+    text = moodle_notes.format_note(note)
     assert "<" not in text
-    assert moodle_notes.read([text, "other"]) == [note]
+    assert moodle_notes.parse_notes([text, "other"]) == [note]
 
 
 @given(st.lists(st.tuples(st.integers(0, 5), st.integers(0, 2)), max_size=8))
 def test_whatever_is_told_in_whichever_order_the_newest_completion_stands_last(told: list[tuple[int, int]]) -> None:
     held: list[Note] = []
     for day, expiry in told:
-        note = moodle_notes.of_certification(replace(FIRE, completed_on=f"2026-03-0{day}", expires_on=f"203{expiry}"))
-        if not moodle_notes.is_told(note, held):
+        note = moodle_notes.from_certification(replace(FIRE, completed_on=f"2026-03-0{day}", expires_on=f"203{expiry}"))
+        if not moodle_notes.is_recorded(note, held):
             held.insert(0, note)
-        assert moodle_notes.is_told(note, held)
+        assert moodle_notes.is_recorded(note, held)
     completed = [note.completed for note in held]
     assert completed == sorted(completed, reverse=True)
 

@@ -9,27 +9,27 @@ import httpx2
 import pytest
 
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
-from shared.lms.products.moodle.completion_times import Seconds
-from shared.lms.products.moodle.report import Report
+from shared.lms.products.moodle.completion_times import CompletionTimeResolver
+from shared.lms.products.moodle.report import CompletionReport
 from shared.lms.products.moodle.settings import ReportColumns
-from shared.lms.reader_port import Row
-from shared.lms.web_services.client import MoodleCall
+from shared.lms.reader_port import ReportRow
+from shared.lms.web_services.client import MoodleClient
 
 Answer = Callable[[dict[str, list[str]]], Any]
-ROW = Row("999-1", "A&B", "Sunday")
+ROW = ReportRow("999-1", "A&B", "Sunday")
 
 
-def call_to(answer: Answer) -> MoodleCall:
+def call_to(answer: Answer) -> MoodleClient:
     def handle(request: httpx2.Request) -> httpx2.Response:
         said = answer(parse_qs(request.content.decode()))
         return said if isinstance(said, httpx2.Response) else httpx2.Response(200, json=said)
 
     way = httpx2.MockTransport(handle)
-    return MoodleCall("https://m.example", lambda: "t", timeout=1, variables=900, transport=way)
+    return MoodleClient("https://m.example", lambda: "t", timeout=1, variables=900, transport=way)
 
 
-def report_of(answer: Answer) -> Report:
-    return Report(call_to(answer), 1, ReportColumns())
+def report_of(answer: Answer) -> CompletionReport:
+    return CompletionReport(call_to(answer), 1, ReportColumns())
 
 
 def told(*rows: list[Any], total: int | None = None) -> dict[str, Any]:
@@ -40,7 +40,7 @@ def told(*rows: list[Any], total: int | None = None) -> dict[str, Any]:
 
 async def test_cells_are_read_as_the_page_shows_them_and_blank_ones_are_no_completion() -> None:
     rows = (["999-1", "A&amp;B", " Sunday "], ["999-1", "A&amp;B", "Sunday"], [None, "X", ""], ["999-2", "", "Sunday"])
-    assert await report_of(lambda _: told(*rows)).rows(1, 9) == {ROW}
+    assert await report_of(lambda _: told(*rows)).fetch_rows(1, 9) == {ROW}
 
 
 async def test_the_filter_is_set_before_each_question() -> None:
@@ -50,7 +50,7 @@ async def test_the_filter_is_set_before_each_question() -> None:
         asked.append(form)
         return told()
 
-    await report_of(answer).rows(5, 9)
+    await report_of(answer).fetch_rows(5, 9)
     assert [one["wsfunction"][0].rpartition("_")[2] for one in asked] == ["filters", "report"]
     said = json.loads(asked[0]["values"][0])
     assert sorted(said.values()) == [3, 5, 9]
@@ -72,13 +72,13 @@ async def test_the_filter_is_set_before_each_question() -> None:
 )
 async def test_an_answer_of_another_shape_is_a_site_that_is_away(odd: Any) -> None:
     with pytest.raises(LmsUnavailableError):
-        await report_of(lambda form: odd if "page" in form else True).rows(1, 9)
+        await report_of(lambda form: odd if "page" in form else True).fetch_rows(1, 9)
 
 
 async def test_a_refusal_without_a_reason_is_told_to_a_person() -> None:
     refused = {"exception": "x", "errorcode": "invalidparameter", "message": "secret"}
     with pytest.raises(LmsMisconfiguredError) as told_to:
-        await report_of(lambda _: refused).rows(1, 9)
+        await report_of(lambda _: refused).fetch_rows(1, 9)
     assert "secret" not in str(told_to.value)
 
 
@@ -114,6 +114,6 @@ async def test_a_status_that_does_not_tell_the_second_leads_to_the_filter(odd: A
                 return {"courses": [{"id": 4}]}
 
     call = call_to(answer)
-    report = Report(call, 1, ReportColumns())
-    assert await Seconds(call, report).of([ROW], 1, 9) == {ROW: 5}
-    assert await Seconds(call, report).of([Row("999-1", "A&B", "Monday")], 1, 9) == {}
+    report = CompletionReport(call, 1, ReportColumns())
+    assert await CompletionTimeResolver(call, report).resolve([ROW], 1, 9) == {ROW: 5}
+    assert await CompletionTimeResolver(call, report).resolve([ReportRow("999-1", "A&B", "Monday")], 1, 9) == {}

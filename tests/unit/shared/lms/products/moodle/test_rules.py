@@ -11,14 +11,14 @@ from hypothesis import strategies as st
 
 from sandbox.moodle.accounts import is_email
 from sandbox.moodle.errors import MoodleError
-from sandbox.moodle.lookups import like
-from sandbox.moodle.params import CREATE, checked, tree
+from sandbox.moodle.lookups import compile_like
+from sandbox.moodle.params import CREATE, validate, build_tree
 from shared.lms.products.moodle.accounts import rules as moodle_rules
-from shared.lms.products.moodle.accounts.rows import candidate, differences, read_rows
-from shared.lms.products.moodle.accounts.rules import fault, tidy
-from shared.lms.products.moodle.accounts.search import escaped
-from shared.lms.products.moodle.form import MOST, Entry, fits, packs, slices, users_form
-from shared.lms.web_services.client import HEAD
+from shared.lms.products.moodle.accounts.rows import to_candidate, diff_account, parse_users
+from shared.lms.products.moodle.accounts.rules import validate_account, normalise_account
+from shared.lms.products.moodle.accounts.search import escape_wildcards
+from shared.lms.products.moodle.form import MAX_ACCOUNTS_PER_CALL, UserEntry, fits_in_form, batch_entries, batch_values, users_form
+from shared.lms.web_services.client import FIXED_VARIABLE_COUNT
 from shared.lms.writer_port import Account, ProfileField
 
 ZOE = Account("999-1", "zoe", "Zoë", "O'Placeholder", "zoe@trust.example", "PERM")
@@ -75,7 +75,7 @@ def field(value: str, kind: str, name: str = "kind") -> Account:
     ],
 )
 def test_what_moodle_would_refuse_or_lose_is_refused_with_a_code_of_its_own(account: Account, code: str) -> None:
-    assert fault(tidy(account), MENUS) == code
+    assert validate_account(normalise_account(account), MENUS) == code
 
 
 @pytest.mark.parametrize(
@@ -96,17 +96,17 @@ def test_what_moodle_would_refuse_or_lose_is_refused_with_a_code_of_its_own(acco
     ],
 )
 def test_what_moodle_keeps_is_sent(account: Account) -> None:
-    assert fault(tidy(account), MENUS) == ""
+    assert validate_account(normalise_account(account), MENUS) == ""
 
 
 def test_values_are_composed_and_trimmed_as_moodle_does_neither() -> None:
-    tidied = tidy(replace(ZOE, first_name=" Zoe\u0308\t", fields=(ProfileField("a", " e\u0301 "),)))
+    tidied = normalise_account(replace(ZOE, first_name=" Zoe\u0308\t", fields=(ProfileField("a", " e\u0301 "),)))
     assert tidied.first_name == "Zoë"
     assert tidied.fields[0].value == "é"
 
 
 def test_a_menu_value_is_left_as_it_is_because_moodle_compares_it_exactly() -> None:
-    assert tidy(field(" TEMP", "menu")).fields[0].value == " TEMP"
+    assert normalise_account(field(" TEMP", "menu")).fields[0].value == " TEMP"
 
 
 ODD = st.text(st.sampled_from("aZ0<> &'\t\0\ud800é@._-+%\\/李"), max_size=8)
@@ -114,27 +114,27 @@ ODD = st.text(st.sampled_from("aZ0<> &'\t\0\ud800é@._-+%\\/李"), max_size=8)
 
 @given(st.tuples(ODD, ODD, ODD, ODD, ODD))
 def test_no_account_that_keeps_the_rules_is_refused_by_moodle_for_its_types(texts: tuple[str, ...]) -> None:
-    account = tidy(Account("999-1", texts[0], texts[1], texts[2], f"{texts[3]}@{texts[4]}.example", "PERM"))
+    account = normalise_account(Account("999-1", texts[0], texts[1], texts[2], f"{texts[3]}@{texts[4]}.example", "PERM"))
     values = {"firstname": account.first_name, "lastname": account.last_name, "email": account.email}
-    form = tree(users_form([Entry({"username": account.username, **values})]))
+    form = build_tree(users_form([UserEntry({"username": account.username, **values})]))
     try:
-        checked(CREATE, form)
+        validate(CREATE, form)
         taken = bool(account.username and account.first_name and account.last_name and is_email(account.email))
     except MoodleError:
         taken = False
-    if fault(account, {}) == "":
+    if validate_account(account, {}) == "":
         assert taken
 
 
 @given(st.text(st.sampled_from("a_%\\B"), max_size=6), st.text(st.sampled_from("a_%\\bx"), max_size=6))
 def test_an_escaped_text_finds_itself_in_any_case_and_nothing_else(text: str, other: str) -> None:
-    assert like(escaped(text)).fullmatch(text.upper())
-    assert bool(like(escaped(text)).fullmatch(other)) is (text.lower() == other.lower())
+    assert compile_like(escape_wildcards(text)).fullmatch(text.upper())
+    assert bool(compile_like(escape_wildcards(text)).fullmatch(other)) is (text.lower() == other.lower())
 
 
 ENTRIES = st.lists(
     st.builds(
-        lambda values, custom: Entry({"id": "1", **dict.fromkeys(values, "x")}, [(name, "v") for name in custom]),
+        lambda values, custom: UserEntry({"id": "1", **dict.fromkeys(values, "x")}, [(name, "v") for name in custom]),
         st.sets(st.sampled_from("abcdefgh")),
         st.lists(st.just("field"), max_size=12),
     ),
@@ -143,24 +143,24 @@ ENTRIES = st.lists(
 
 
 @given(ENTRIES, st.integers(50, 900))
-def test_no_form_is_longer_than_the_limit_and_nobody_is_left_out(entries: list[Entry], limit: int) -> None:
+def test_no_form_is_longer_than_the_limit_and_nobody_is_left_out(entries: list[UserEntry], limit: int) -> None:
     numbered = list(enumerate(entries))
-    made = list(packs(numbered, limit))
+    made = list(batch_entries(numbered, limit))
     assert [one for pack in made for one in pack] == numbered
     for pack in made:
-        assert 0 < len(pack) <= MOST
-        assert HEAD + len(users_form([entry for _, entry in pack])) <= limit
+        assert 0 < len(pack) <= MAX_ACCOUNTS_PER_CALL
+        assert FIXED_VARIABLE_COUNT + len(users_form([entry for _, entry in pack])) <= limit
 
 
 def test_an_account_that_fits_into_no_form_is_told_so() -> None:
-    assert fits(Entry({"id": "1"}, [("f", "v")] * 448), 900)
-    assert not fits(Entry({"id": "1"}, [("f", "v")] * 449), 900)
-    assert not fits(Entry({"id": "1"}, [("f", "x" * 1_000_000)]), 900)
+    assert fits_in_form(UserEntry({"id": "1"}, [("f", "v")] * 448), 900)
+    assert not fits_in_form(UserEntry({"id": "1"}, [("f", "v")] * 449), 900)
+    assert not fits_in_form(UserEntry({"id": "1"}, [("f", "x" * 1_000_000)]), 900)
 
 
 def test_large_values_are_spread_over_forms_that_a_server_reads() -> None:
-    entries = [(number, Entry({"id": "1"}, [("f", "é" * 30_000)])) for number in range(6)]
-    made = list(packs(entries, 900))
+    entries = [(number, UserEntry({"id": "1"}, [("f", "é" * 30_000)])) for number in range(6)]
+    made = list(batch_entries(entries, 900))
     assert [len(pack) for pack in made] == [2, 2, 2]
     assert all(len(urlencode(users_form([entry for _, entry in pack]))) < 1_000_000 for pack in made)
 
@@ -168,9 +168,9 @@ def test_large_values_are_spread_over_forms_that_a_server_reads() -> None:
 @given(st.integers(0, 400), st.integers(50, 900))
 def test_values_to_look_up_are_spread_too(number: int, limit: int) -> None:
     values = [str(one) for one in range(number)]
-    made = list(slices(values, limit, taken=2))
+    made = list(batch_values(values, limit, reserved=2))
     assert [one for some in made for one in some] == values
-    assert all(HEAD + 2 + len(some) <= limit for some in made)
+    assert all(FIXED_VARIABLE_COUNT + 2 + len(some) <= limit for some in made)
 
 
 @pytest.mark.parametrize(
@@ -181,11 +181,11 @@ def test_a_date_is_read_as_a_day_or_a_moment_in_the_site_s_zone_and_nothing_as_n
     value: str, shown: dict[str, str]
 ) -> None:
     given = {"id": 7, "customfields": [{"type": "datetime", "shortname": "dob", "value": value}]}
-    (row,) = read_rows([given], ZoneInfo("Europe/London"))
+    (row,) = parse_users([given], ZoneInfo("Europe/London"))
     assert row.fields == shown
-    assert set(candidate(row).fields.values()) <= {"2026-07-15"}
+    assert set(to_candidate(row).fields.values()) <= {"2026-07-15"}
     wanted = replace(ZOE, fields=(ProfileField("dob", "2026-07-15", "date"),))
-    assert (differences(row, wanted).custom == []) is (shown == {"dob": "2026-07-15"})
+    assert (diff_account(row, wanted).custom == []) is (shown == {"dob": "2026-07-15"})
 
 
 def test_the_codes_of_the_rules_stand_in_the_manual() -> None:

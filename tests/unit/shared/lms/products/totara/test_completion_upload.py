@@ -14,24 +14,24 @@ from hypothesis import strategies as st
 
 from sandbox.totara.certifications.file import UploadSettings
 from sandbox.totara.site import SandboxTotara
-from services.outbound.lms.site import make_site
+from services.outbound.lms.site import create_drivers
 from shared.clock import LONDON, FixedClock
 from shared.config import TrustConfig
 from shared.config.lms import LmsSettings, Routes
 from shared.config_types.connections import Connection
 from shared.errors import ConfigurationError, LmsUnavailableError
-from shared.lms.driver_state import Notebook
-from shared.lms.products.totara.completion_upload.rows import COLUMNS, choose, completion_row, written
-from shared.lms.products.totara.completion_upload.state import Memory
-from shared.lms.products.totara.completion_upload.writer import ACCEPTED, PATTERN, CompletionUpload
-from shared.lms.products.totara.drop_folder import FileSlot, FolderSlot, RemoteSlot
+from shared.lms.driver_state import DriverState
+from shared.lms.products.totara.completion_upload.rows import COLUMNS, select_rows, completion_row, render_csv
+from shared.lms.products.totara.completion_upload.state import UploadState
+from shared.lms.products.totara.completion_upload.writer import ACCEPTED, FILE_PATTERN, CompletionUpload
+from shared.lms.products.totara.drop_folder import DropFolder, LocalDropFolder, RemoteDropFolder
 from shared.lms.products.totara.settings import CompletionUploadSettings
-from shared.lms.writer_port import Account, Answer, Certification, Evidence
+from shared.lms.writer_port import Account, OperationResult, Certification, Evidence
 from shared.transport.remote import make_remote
 from tests.unit.shared.lms.memory_storage import Records, Shelf
 
 AMY, BOB = "999-1", "999-2"
-LATER: Final = Answer("unknown", "later-file")
+LATER: Final = OperationResult("unknown", "later-file")
 NOON: Final = datetime(2026, 11, 22, 12, tzinfo=LONDON)
 
 
@@ -39,7 +39,7 @@ def account(idnumber: str, username: str) -> Account:
     return Account(idnumber, username, "Fern", "Sampleton", f"{idnumber}@trust.example", "PERM")
 
 
-class Slot(FolderSlot):
+class Slot(LocalDropFolder):
     """A folder on a share that can be away."""
 
     away = False
@@ -64,18 +64,18 @@ class Site:
         (folder / "ready").mkdir()
         self.settings = CompletionUploadSettings(**settings)
         self.shelf = Shelf()
-        self.driver = self._started(Memory(Notebook(self.shelf)))
+        self.driver = self._started(UploadState(DriverState(self.shelf)))
 
     async def start(self) -> CompletionUpload:
         """A process of the bridge, with what an earlier one left behind."""
-        return self._started(await Memory.recall(self.shelf, self.folder / "memory.json"))
+        return self._started(await UploadState.load(self.shelf, self.folder / "memory.json"))
 
-    def _started(self, memory: Memory) -> CompletionUpload:
+    def _started(self, memory: UploadState) -> CompletionUpload:
 
         async def held(idnumber: str) -> Account | None:
             return self.people.get(idnumber)
 
-        return CompletionUpload(self.settings, "999", self.slot, self.clock, held, memory=memory)
+        return CompletionUpload(self.settings, "999", self.slot, self.clock, held, state=memory)
 
     def files(self) -> list[Path]:
         return sorted((self.folder / "ready").iterdir())
@@ -225,7 +225,7 @@ async def test_an_expired_person_is_counted_on_from_the_expiry_that_is_given(
 
 async def test_an_account_nobody_knows_is_refused_and_the_others_go_on(site: Site) -> None:
     assert await site.driver.record_completion([fire("999-7", "2026-06-01"), fire(AMY, "2026-06-01")]) == [
-        Answer("rejected", "account-not-known"),
+        OperationResult("rejected", "account-not-known"),
         ACCEPTED,
     ]
     assert [row[0] for row in site.rows()] == ["amy"]
@@ -247,7 +247,7 @@ WRONG: Final = {
 @pytest.mark.parametrize("case", WRONG)
 async def test_what_the_upload_would_spoil_is_refused_and_no_file_is_written(site: Site, case: str) -> None:
     wrong, code = WRONG[case]
-    assert await site.driver.record_completion([wrong]) == [Answer("rejected", code)]
+    assert await site.driver.record_completion([wrong]) == [OperationResult("rejected", code)]
     assert site.files() == []
 
 
@@ -261,14 +261,14 @@ async def test_a_completion_of_the_day_itself_is_sent_and_esr_s_expiry_is_not(si
 )
 async def test_a_user_name_the_upload_cannot_match_is_refused(site: Site, username: str, code: str) -> None:
     site.people[AMY] = account(AMY, username)
-    assert await site.driver.record_completion([fire(AMY, "2026-06-01")]) == [Answer("rejected", code)]
+    assert await site.driver.record_completion([fire(AMY, "2026-06-01")]) == [OperationResult("rejected", code)]
 
 
 async def test_a_letter_the_encoding_lacks_is_refused(tmp_path: Path) -> None:
     site = Site(tmp_path, encoding="ISO-8859-1")
     wrong = Evidence(AMY, "E1", "Łifting", "2026-06-01", "")
     right = Evidence(BOB, "E2", "Lífting", "2026-06-01", "")
-    assert await site.driver.add_evidence([wrong, right]) == [Answer("rejected", "encoding"), ACCEPTED]
+    assert await site.driver.add_evidence([wrong, right]) == [OperationResult("rejected", "encoding"), ACCEPTED]
     assert "Lífting" in site.files()[0].read_text("iso-8859-1")
 
 
@@ -324,7 +324,7 @@ async def test_one_reference_of_two_people_does_not_share_a_file(site: Site) -> 
     ],
 )
 async def test_evidence_the_upload_would_spoil_is_refused(site: Site, wrong: Evidence, code: str) -> None:
-    assert await site.driver.add_evidence([wrong]) == [Answer("rejected", code)]
+    assert await site.driver.add_evidence([wrong]) == [OperationResult("rejected", code)]
     assert site.files() == []
 
 
@@ -342,7 +342,7 @@ async def test_a_process_that_dies_as_it_places_a_file_neither_loses_nor_doubles
 
     async def die(*given: Any) -> None:
         if done:
-            await getattr(FolderSlot, step)(site.slot, *given)
+            await getattr(LocalDropFolder, step)(site.slot, *given)
         raise SystemExit
 
     with monkeypatch.context() as patch:
@@ -422,21 +422,21 @@ async def test_an_empty_batch_has_no_answers(site: Site) -> None:
 
 @pytest.mark.parametrize("remote", [False, True])
 async def test_every_slot_knows_whether_a_file_of_a_kind_waits(tmp_path: Path, remote: bool) -> None:
-    slot: FileSlot = FolderSlot(tmp_path / "In", tmp_path / "Out")
+    slot: DropFolder = LocalDropFolder(tmp_path / "In", tmp_path / "Out")
     (tmp_path / "In").mkdir()
     if remote:
-        slot = RemoteSlot(make_remote(Connection(path=tmp_path)), "In", "Out")
-    assert not await slot.waiting(PATTERN)
-    await slot.place("other.csv", b"x")
-    assert not await slot.waiting(PATTERN)
-    await slot.place("esrbridge-evidence-1.csv", b"x")
-    assert await slot.waiting(PATTERN)
+        slot = RemoteDropFolder(make_remote(Connection(path=tmp_path)), "In", "Out")
+    assert not await slot.list_pending(FILE_PATTERN)
+    await slot.deliver("other.csv", b"x")
+    assert not await slot.list_pending(FILE_PATTERN)
+    await slot.deliver("esrbridge-evidence-1.csv", b"x")
+    assert await slot.list_pending(FILE_PATTERN)
 
 
 async def test_a_trust_may_name_it_for_learning_and_for_nothing_else(tmp_path: Path) -> None:
     lms = LmsSettings(routes=Routes(learning="totara-completion-upload"))
     records = Records(account(AMY, "user-999"))
-    site = await make_site(TrustConfig(vpd="999", lms=lms), tmp_path, FixedClock(NOON), records)
+    site = await create_drivers(TrustConfig(vpd="999", lms=lms), tmp_path, FixedClock(NOON), records)
     assert site.learning is not None
     assert await site.learning.record_completion([fire(AMY, "2026-06-01")]) == [ACCEPTED]
     (file,) = (tmp_path / "999" / "completion-upload" / "ready").iterdir()
@@ -464,8 +464,8 @@ def test_no_file_holds_two_rows_of_one_person_and_certification(
     assert len(rows) == len(batch)
     files = []
     while rows:  # what is chosen is taken; the rest waits for the next file
-        chosen = choose(rows, limit)
-        files.append(list(csv.reader(io.StringIO(written(chosen, settings).decode(), newline=""))))
+        chosen = select_rows(rows, limit)
+        files.append(list(csv.reader(io.StringIO(render_csv(chosen, settings).decode(), newline=""))))
         rows = [row for row in rows if row.digest not in {one.digest for one in chosen}]
     sent = [(row[0], row[2], row[3]) for file in files for row in file[1:]]
     assert all(file[0] == list(COLUMNS) and 1 < len(file) <= limit + 1 for file in files)

@@ -11,9 +11,9 @@ from sandbox.totara.schema import PLUGIN, SDL
 from sandbox.totara.site import SandboxTotara
 from shared.clock import LONDON, FixedClock
 from shared.lms.account_settings import LinkSettings
-from shared.lms.products.totara.plugin_client import OPERATIONS, _document
+from shared.lms.products.totara.plugin_client import OPERATIONS, _build_document
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
-from shared.lms.writer_port import Answer, Certification, Evidence, Sought
+from shared.lms.writer_port import OperationResult, Certification, Evidence, AccountSearchCriteria
 from tests.unit.shared.lms.conformance.rig_totara import new_graphql, new_plugin, new_site
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, rejected
 
@@ -41,7 +41,7 @@ def done(day: str, certification: str = "FIRE", whose: str = ZOE.idnumber) -> Ce
 @pytest.mark.parametrize("operation", OPERATIONS)
 def test_every_question_fits_the_schema_of_the_plugin(operation: str) -> None:
     schema = build_schema(SDL + PLUGIN.read_text("utf-8"))
-    assert validate(schema, parse(_document(operation, {"rows": []})["query"])) == []
+    assert validate(schema, parse(_build_document(operation, {"rows": []})["query"])) == []
 
 
 async def test_a_completion_is_certified_and_the_same_again_changes_nothing(
@@ -105,8 +105,8 @@ async def test_what_is_wrong_with_the_plugin_is_a_finding_by_name(site: SandboxT
 async def test_with_the_plugin_an_address_in_other_letters_is_known_to_be_taken(site: SandboxTotara) -> None:
     accounts = new_graphql(site, plugin=new_plugin(site), link=LinkSettings(by="email"))
     new = replace(TOM, idnumber="999-3", username="third", email="ZOE@trust.example")
-    assert await accounts.ensure_account([new]) == [Answer("rejected", "email-taken")]
-    (found,) = await accounts.candidates([Sought("999-3", email="ZOE@trust.example")])
+    assert await accounts.ensure_account([new]) == [OperationResult("rejected", "email-taken")]
+    (found,) = await accounts.find_candidates([AccountSearchCriteria("999-3", email="ZOE@trust.example")])
     assert [one.username for one in found] == ["zoe"]
 
 
@@ -114,7 +114,7 @@ async def test_with_the_plugin_people_are_found_without_reading_everybody(site: 
     site.put_field("zoe", "ninumber", "QQ 12 34 56 C")
     link = LinkSettings(by="ni_number", ni_number_field="ninumber", birth_date_field="dob")
     accounts = new_graphql(site, plugin=new_plugin(site), link=link)
-    (found,) = await accounts.candidates([Sought("999-3", ni_number="QQ123456C", last_name="O'Placeholder")])
+    (found,) = await accounts.find_candidates([AccountSearchCriteria("999-3", ni_number="QQ123456C", last_name="O'Placeholder")])
     assert [one.idnumber for one in found] == ["999-1"]
     assert await accounts.ensure_account([ZOE, replace(TOM, last_name="Changed")]) == [APPLIED, APPLIED]
     assert site.users()[1]["lastname"] == "Changed"

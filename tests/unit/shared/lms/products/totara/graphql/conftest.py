@@ -8,10 +8,10 @@ from typing import Any
 import httpx2
 import pytest
 
-from sandbox.totara.http import API, create_app
+from sandbox.totara.http import API_PATH, create_app
 from sandbox.totara.site import SandboxTotara
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
-from shared.lms.writer_port import Account, Answer
+from shared.lms.writer_port import Account, OperationResult
 from tests.unit.shared.lms.conformance.rig_totara import GRAPHQL, new_site
 
 ZOE = Account("999-1", "zoe", "Zoë", "O'Placeholder", "zoe@trust.example", "PERM", middle_names="Ann")
@@ -20,11 +20,11 @@ ZOE = Account("999-1", "zoe", "Zoë", "O'Placeholder", "zoe@trust.example", "PER
 TOM = Account("999-2", "tom", "Tom", "Test", "tom@trust.example", "TEMP")
 
 
-APPLIED = Answer("applied")
+APPLIED = OperationResult("applied")
 
 
-def rejected(code: str) -> Answer:
-    return Answer("rejected", code)
+def rejected(code: str) -> OperationResult:
+    return OperationResult("rejected", code)
 
 
 class Wire(httpx2.AsyncBaseTransport):
@@ -36,7 +36,7 @@ class Wire(httpx2.AsyncBaseTransport):
         self.breaks: Callable[[httpx2.Request], None] = lambda _: None
 
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
-        if request.url.path == API:
+        if request.url.path == API_PATH:
             self.bodies.append(json.loads(request.content))
         response = await self.inner.handle_async_request(request)
         await response.aread()

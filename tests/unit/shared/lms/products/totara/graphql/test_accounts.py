@@ -10,7 +10,7 @@ import pytest
 from sandbox.totara.site import SandboxTotara
 from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
-from shared.lms.writer_port import Answer, ProfileField
+from shared.lms.writer_port import OperationResult, ProfileField
 from tests.unit.shared.lms.conformance.rig_totara import GRAPHQL, new_graphql, seen
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, Wire, rejected
 
@@ -195,7 +195,7 @@ async def test_a_lost_race_is_unknown_and_looked_up_before_it_is_tried_again(
     site: SandboxTotara, driver: TotaraGraphql, wire: Wire, done: bool
 ) -> None:
     site.settings.write_errors = 2 if done else 1
-    assert await driver.ensure_account([ZOE]) == [Answer("unknown", "outcome-unknown")]
+    assert await driver.ensure_account([ZOE]) == [OperationResult("unknown", "outcome-unknown")]
     site.settings.write_errors = 0
     assert await driver.ensure_account([ZOE]) == [APPLIED]
     assert wire.mutations("core_user_create_user") == (1 if done else 2)
@@ -210,23 +210,23 @@ async def test_an_outcome_unknown_after_a_time_out_is_looked_up_and_never_blindl
             raise httpx2.ReadTimeout("slow", request=request)
 
     wire.breaks = slow
-    assert await driver.ensure_account([ZOE, TOM]) == [Answer("unknown", "outcome-unknown")] * 2
+    assert await driver.ensure_account([ZOE, TOM]) == [OperationResult("unknown", "outcome-unknown")] * 2
     assert await driver.ensure_account([ZOE, TOM]) == [APPLIED, APPLIED]
     assert wire.mutations("core_user_create_user") == 2
     assert len(site.users()) == 2
-    assert driver.settling > GRAPHQL.timeout_seconds
+    assert driver.commit_delay_seconds > GRAPHQL.timeout_seconds
 
 
 @pytest.mark.parametrize("operation", ["suspend", "update"])
 async def test_a_change_whose_outcome_is_unknown_is_looked_at_before_it_is_made_again(
     site: SandboxTotara, driver: TotaraGraphql, wire: Wire, operation: str
 ) -> None:
-    async def change() -> list[Answer]:
+    async def change() -> list[OperationResult]:
         return await (driver.suspend(["999-1"]) if operation == "suspend" else driver.update_account([ZOE]))
 
     await driver.ensure_account([ZOE])
     site.settings.lose_replies = 1
-    assert await change() == [Answer("unknown", "outcome-unknown")]
+    assert await change() == [OperationResult("unknown", "outcome-unknown")]
     wire.bodies.clear()
     assert await change() == [APPLIED]
     assert ["core_user_users" in text for text in wire.documents] == [True, False]
@@ -237,9 +237,9 @@ async def test_a_change_whose_outcome_is_unknown_is_looked_at_before_it_is_made_
 
 async def test_a_gateway_that_gave_up_waiting_tells_nothing(site: SandboxTotara, driver: TotaraGraphql) -> None:
     site.settings.lose_replies = 1
-    assert await driver.ensure_account([ZOE]) == [Answer("unknown", "outcome-unknown")]
+    assert await driver.ensure_account([ZOE]) == [OperationResult("unknown", "outcome-unknown")]
     site.settings.lose_replies = 1
-    assert await driver.suspend(["999-1"]) == [Answer("unknown", "outcome-unknown")]
+    assert await driver.suspend(["999-1"]) == [OperationResult("unknown", "outcome-unknown")]
     found = await driver.find_account("999-1")
     assert found is not None
     assert found.suspended
@@ -254,13 +254,13 @@ async def test_a_reply_without_data_is_not_taken_for_success(site: SandboxTotara
             return response
 
     hollow = TotaraGraphql(GRAPHQL, lambda: site.settings.client_secret, transport=Hollow(site))
-    assert await hollow.ensure_account([ZOE]) == [Answer("unknown", "outcome-unknown")]
+    assert await hollow.ensure_account([ZOE]) == [OperationResult("unknown", "outcome-unknown")]
 
 
 async def test_fields_that_do_not_come_back_are_noticed(site: SandboxTotara, driver: TotaraGraphql) -> None:
     await driver.ensure_account([ZOE])
     site.settings.shortened_output = frozenset({"suspended"})
-    assert await driver.ensure_account([ZOE]) == [Answer("unknown", "fields-missing")]
+    assert await driver.ensure_account([ZOE]) == [OperationResult("unknown", "fields-missing")]
     assert [one.code for one in await driver.check()] == ["fields-missing"]
     with pytest.raises(LmsMisconfiguredError, match="leaves out fields"):
         await new_graphql(site).find_account("999-1")
@@ -302,7 +302,7 @@ async def test_what_was_answered_before_the_rate_limit_struck_is_kept(site: Sand
     accounts = [replace(ZOE, idnumber=f"999-{n}", username=f"u{n}", email=f"u{n}@trust.example") for n in range(9)]
     answers = await driver.ensure_account(accounts)
     assert answers[0] == APPLIED
-    assert answers[-1] == Answer("unknown", "outcome-unknown")
+    assert answers[-1] == OperationResult("unknown", "outcome-unknown")
     assert len(site.users()) == answers.count(APPLIED)
 
 

@@ -74,7 +74,7 @@ async def test_an_account_is_known_to_be_there_although_something_of_it_was_refu
 ) -> None:
     await driver.ensure_account([ZOE])
     (answer,) = await driver.ensure_account([replace(ZOE, fields=(ProfileField("accounttype", "NO", "menu"),))])
-    assert (answer.status, answer.code, answer.there) == ("rejected", "menu-value-unknown", True)
+    assert (answer.status, answer.code, answer.account_exists) == ("rejected", "menu-value-unknown", True)
 
 
 async def test_accounts_without_dates_do_not_care_for_the_zone(site: SandboxTotara, driver: TotaraGraphql) -> None:

@@ -6,7 +6,7 @@ import pytest
 from sandbox.totara.site import SandboxTotara
 from shared.errors import LmsUnavailableError
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
-from shared.lms.writer_port import Sought
+from shared.lms.writer_port import AccountSearchCriteria
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, Wire, rejected
 
 
@@ -15,7 +15,7 @@ async def test_users_are_walked_by_id_so_that_none_is_lost(site: SandboxTotara, 
         site.add_user(username=f"u{number}", idnumber=f"998-{number}", timemodified=1000)
     assert await driver.find_account("998-349")
     assert await driver.find_account("998-0")
-    found = await driver.candidates([Sought("999-1", username=f"u{number}") for number in range(350)])
+    found = await driver.find_candidates([AccountSearchCriteria("999-1", username=f"u{number}") for number in range(350)])
     assert all(len(one) == 1 for one in found)
 
 
@@ -98,15 +98,15 @@ async def test_candidates_share_a_number_an_address_or_name_and_birth_date(
     site.put_field("c", "dob", "633873600")  # noon UTC of 1990-02-01
     site.add_user(username="20000001", lastname="Smith")
     sought = [
-        Sought("999-1", email="zoe@trust.example"),
-        Sought("999-1", ni_number="QQ123456C"),
-        Sought("999-1", last_name="Smith", birth_date="1990-02-01"),
-        Sought("999-1", last_name="Jones", birth_date="1990-02-01"),
-        Sought("999-1", last_name="Smith"),
-        Sought("999-1", employee_number="20000001"),
-        Sought("999-1"),
+        AccountSearchCriteria("999-1", email="zoe@trust.example"),
+        AccountSearchCriteria("999-1", ni_number="QQ123456C"),
+        AccountSearchCriteria("999-1", last_name="Smith", birth_date="1990-02-01"),
+        AccountSearchCriteria("999-1", last_name="Jones", birth_date="1990-02-01"),
+        AccountSearchCriteria("999-1", last_name="Smith"),
+        AccountSearchCriteria("999-1", employee_number="20000001"),
+        AccountSearchCriteria("999-1"),
     ]
-    found = await driver.candidates(sought)
+    found = await driver.find_candidates(sought)
     assert [[one.username for one in each] for each in found] == [["a"], ["b"], ["c"], [], [], ["20000001"], []]
 
 
@@ -122,7 +122,7 @@ async def test_adopting_gives_an_account_our_key_once(site: SandboxTotara, drive
 
 
 async def test_the_sites_guest_and_administrator_are_nobody_of_ours(site: SandboxTotara, driver: TotaraGraphql) -> None:
-    sought = [Sought("999-1", username="admin"), Sought("999-1", username="guest")]
-    assert await driver.candidates(sought) == [[], []]
+    sought = [AccountSearchCriteria("999-1", username="admin"), AccountSearchCriteria("999-1", username="guest")]
+    assert await driver.find_candidates(sought) == [[], []]
     assert await driver.adopt("1", "999-1") == await driver.adopt("2", "999-1") == rejected("protected-account")
     assert await driver.find_account("999-1") is None

@@ -6,7 +6,7 @@ import pytest
 
 from sandbox.totara.site import SandboxTotara
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
-from shared.lms.writer_port import Answer, HierarchyItem, JobAssignment
+from shared.lms.writer_port import OperationResult, HierarchyItem, JobAssignment
 from tests.unit.shared.lms.conformance.rig_totara import seen_jobs
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, rejected
 
@@ -90,7 +90,7 @@ async def test_a_lost_reply_about_a_job_is_unknown(site: SandboxTotara, driver: 
     await driver.ensure_account([ZOE])
     alone = replace(NURSE, manager="", manager_job="")
     site.settings.lose_replies = 1
-    assert await driver.put_job_assignment([alone]) == [Answer("unknown", "outcome-unknown")]
+    assert await driver.put_job_assignment([alone]) == [OperationResult("unknown", "outcome-unknown")]
     assert await driver.put_job_assignment([alone]) == [APPLIED]
     assert len(site.jobs()) == 1
 

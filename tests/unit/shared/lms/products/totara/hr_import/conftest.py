@@ -8,7 +8,7 @@ import pytest
 from shared.config.lms import LmsSettings
 from shared.lms.products.totara.hr_import.writer import HrImport
 from shared.lms.products.totara.settings import HrImportSettings
-from shared.lms.writer_port import Account, Answer, HierarchyItem, JobAssignment, News
+from shared.lms.writer_port import Account, OperationResult, HierarchyItem, JobAssignment, DeferredResult
 from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite
 
 ZOE = Account("999-1", "zoe", "Zoë", "O'Placeholder", "zoe@trust.example", "PERM")
@@ -17,10 +17,10 @@ ZOE = Account("999-1", "zoe", "Zoë", "O'Placeholder", "zoe@trust.example", "PER
 TOM = Account("999-2", "tom", "Tom", 'Quote"d, Name', "tom@trust.example", "TEMP")
 
 
-ACCEPTED = Answer("accepted")
+ACCEPTED = OperationResult("accepted")
 
 
-APPLIED = Answer("applied")
+APPLIED = OperationResult("applied")
 
 
 NURSE = JobAssignment("J1", "999-1", "Nurse", "2026-06-01", "2027-05-31", "O1", "P1", "999-2", "J2")
@@ -29,8 +29,8 @@ NURSE = JobAssignment("J1", "999-1", "Nurse", "2026-06-01", "2027-05-31", "O1", 
 BOSS = JobAssignment("J2", "999-2", "Matron", "2026-06-01")
 
 
-def rejected(code: str) -> Answer:
-    return Answer("rejected", code)
+def rejected(code: str) -> OperationResult:
+    return OperationResult("rejected", code)
 
 
 def settings(**values: object) -> LmsSettings:
@@ -49,14 +49,14 @@ async def driver(place: ImportSite) -> HrImport:
     return await place.start()
 
 
-async def told(driver: HrImport) -> dict[str, Answer]:
-    return {one.key: one.answer for one in await heard(driver)}
+async def told(driver: HrImport) -> dict[str, OperationResult]:
+    return {one.key: one.result for one in await heard(driver)}
 
 
-async def heard(driver: HrImport) -> list[News]:
+async def heard(driver: HrImport) -> list[DeferredResult]:
     """What is new, and written down."""
-    told = await driver.news()
-    await driver.noted()
+    told = await driver.fetch_deferred_results()
+    await driver.acknowledge_results()
     return told
 
 

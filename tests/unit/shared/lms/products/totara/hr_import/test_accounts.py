@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from services.outbound.lms.site import make_site
+from services.outbound.lms.site import create_drivers
 from shared.config import TrustConfig
 from shared.lms.products.totara.hr_import.writer import HrImport
-from shared.lms.writer_port import Account, Answer, HierarchyItem, News, ProfileField
+from shared.lms.writer_port import Account, OperationResult, HierarchyItem, DeferredResult, ProfileField
 from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite, seen
 from tests.unit.shared.lms.memory_storage import Records
 from tests.unit.shared.lms.products.totara.hr_import.conftest import (
@@ -33,7 +33,7 @@ async def test_accounts_are_accepted_and_the_log_tells_later_that_they_are_there
     assert await driver.ensure_account([ZOE, TOM]) == [ACCEPTED, ACCEPTED]
     assert await heard(driver) == []
     place.run()
-    assert await heard(driver) == [News("account", "999-1", APPLIED), News("account", "999-2", APPLIED)]
+    assert await heard(driver) == [DeferredResult("account", "999-1", APPLIED), DeferredResult("account", "999-2", APPLIED)]
     assert await heard(driver) == []
     held = seen(place.site, "999-2")
     assert held is not None
@@ -87,7 +87,7 @@ async def test_profile_fields_that_the_trust_fills_are_columns_of_every_file(pla
     lms = {"driver": "totara-hr-import", "hr_import": {"columns": ["city"]}}
     accounts = {"fields": [{"from": "birth_date", "to": "dob", "kind": "date"}]}
     trust = TrustConfig.model_validate({"vpd": "999", "lms": lms, "accounts": accounts})
-    site = await make_site(trust, tmp_path, place.clock, Records(ZOE))
+    site = await create_drivers(trust, tmp_path, place.clock, Records(ZOE))
     assert await site.accounts.suspend(["999-1"]) == [ACCEPTED]
     (file,) = (tmp_path / "999" / "hr-import" / "ready").iterdir()
     assert {"city", "customfield_dob"} < set(file.read_text().splitlines()[0].split(","))
@@ -201,7 +201,7 @@ async def test_after_a_restart_accounts_are_opened_from_what_was_last_sent(place
     async def held(idnumber: str) -> Account | None:
         return ZOE if idnumber == "999-1" else None
 
-    driver = HrImport(IMPORT, place.slot, place.clock, held=held)
+    driver = HrImport(IMPORT, place.slot, place.clock, get_account=held)
     assert await driver.reactivate(["999-1", "999-2"]) == [ACCEPTED, rejected("account-not-known")]
 
 
@@ -285,6 +285,6 @@ async def test_an_address_is_not_given_on_before_it_was_given_up(place: ImportSi
     place.run()
     heir = replace(TOM, email=ZOE.email)
     giver = replace(ZOE, email="new@trust.example")
-    assert await driver.update_account([heir, giver]) == [Answer("unknown", "email-later"), ACCEPTED]
+    assert await driver.update_account([heir, giver]) == [OperationResult("unknown", "email-later"), ACCEPTED]
     place.run()
     assert await driver.update_account([heir]) == [ACCEPTED]

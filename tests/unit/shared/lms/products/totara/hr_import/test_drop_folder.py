@@ -15,8 +15,8 @@ from shared.errors import (
     TransportRefusedError,
     TransportUnavailableError,
 )
-from shared.lms.products.totara.drop_folder import FileSlot, FolderSlot, RemoteSlot, make_slot
-from shared.lms.products.totara.hr_import.state import Memory
+from shared.lms.products.totara.drop_folder import DropFolder, LocalDropFolder, RemoteDropFolder, create_drop_folder
+from shared.lms.products.totara.hr_import.state import ImportState
 from shared.lms.products.totara.hr_import.writer import HrImport
 from shared.transport.folder import FolderRemote
 from shared.transport.port import Session
@@ -37,7 +37,7 @@ async def test_a_file_pending_in_the_slot_is_never_overwritten(place: ImportSite
 async def test_a_file_that_comes_between_the_look_and_the_writing_is_not_overwritten(place: ImportSite) -> None:
     place.ready.joinpath("user.csv").write_text("somebody's")
     with pytest.raises(LmsBusyError):
-        await place.slot.place("user.csv", b"ours")
+        await place.slot.deliver("user.csv", b"ours")
     assert place.ready.joinpath("user.csv").read_text() == "somebody's"
     assert [path.name for path in place.ready.iterdir()] == ["user.csv"]
 
@@ -55,16 +55,16 @@ async def test_a_batch_that_waits_is_forgotten_and_its_news_are_not_another_file
 async def test_a_file_that_could_not_be_written_is_forgotten_and_its_news_are_not_another_files(
     place: ImportSite, tmp_path: Path
 ) -> None:
-    class Full(FolderSlot):
+    class Full(LocalDropFolder):
         full = True
 
-        async def place(self, name: str, content: bytes) -> None:
+        async def deliver(self, name: str, content: bytes) -> None:
             if self.full:
                 raise LmsUnavailableError("the disk is full")
-            await super().place(name, content)
+            await super().deliver(name, content)
 
     slot = Full(place.ready, place.reports)
-    driver = HrImport(IMPORT, slot, place.clock, memory=await Memory.recall(place.shelf, Path("none")))
+    driver = HrImport(IMPORT, slot, place.clock, state=await ImportState.load(place.shelf, Path("none")))
     with pytest.raises(LmsUnavailableError):
         await driver.suspend(["999-1"])
     assert json.loads(place.shelf.entries["sent/user"]) == []
@@ -93,38 +93,38 @@ async def test_nothing_to_say_writes_no_file(place: ImportSite, driver: HrImport
 
 async def test_a_folder_that_is_away_is_waited_for(place: ImportSite, driver: HrImport) -> None:
     place.slot.away = True
-    for call in (driver.check, driver.news, lambda: driver.ensure_account([ZOE])):
+    for call in (driver.check, driver.fetch_deferred_results, lambda: driver.ensure_account([ZOE])):
         with pytest.raises(LmsUnavailableError):
             await call()
     place.slot.away = False
     assert await driver.ensure_account([ZOE]) == [ACCEPTED]
 
 
-def remote_slot(folder: Path) -> RemoteSlot:
-    return RemoteSlot(FolderRemote(Connection(path=folder)), "ready", "reports")
+def remote_slot(folder: Path) -> RemoteDropFolder:
+    return RemoteDropFolder(FolderRemote(Connection(path=folder)), "ready", "reports")
 
 
 @pytest.fixture(params=["folder", "remote"])
-def slot(request: pytest.FixtureRequest, tmp_path: Path) -> FileSlot:
+def slot(request: pytest.FixtureRequest, tmp_path: Path) -> DropFolder:
     for name in ("ready", "reports"):
         (tmp_path / name).mkdir()
     if request.param == "folder":
-        return FolderSlot(tmp_path / "ready", tmp_path / "reports")
+        return LocalDropFolder(tmp_path / "ready", tmp_path / "reports")
     return remote_slot(tmp_path)
 
 
-async def test_every_slot_takes_one_file_and_gives_the_newest_report(slot: FileSlot, tmp_path: Path) -> None:
-    assert not await slot.pending("user.csv")
-    await slot.place("user.csv", b"rows")
-    assert await slot.pending("user.csv")
+async def test_every_slot_takes_one_file_and_gives_the_newest_report(slot: DropFolder, tmp_path: Path) -> None:
+    assert not await slot.is_pending("user.csv")
+    await slot.deliver("user.csv", b"rows")
+    assert await slot.is_pending("user.csv")
     with pytest.raises(LmsBusyError):
-        await slot.place("user.csv", b"others")
+        await slot.deliver("user.csv", b"others")
     assert [(path.name, path.read_bytes()) for path in (tmp_path / "ready").iterdir()] == [("user.csv", b"rows")]
-    assert await slot.report("log*.csv") is None
+    assert await slot.read_report("log*.csv") is None
     for number in (1, 2):
         (tmp_path / "reports" / f"log_{number}.csv").write_bytes(f"{number}".encode())
         (tmp_path / "reports" / "other.csv").write_bytes(b"other")
-    assert await slot.report("log*.csv") == b"2"
+    assert await slot.read_report("log*.csv") == b"2"
 
 
 async def test_a_trusts_connection_decides_where_files_go(tmp_path: Path) -> None:
@@ -132,7 +132,7 @@ async def test_a_trusts_connection_decides_where_files_go(tmp_path: Path) -> Non
         (tmp_path / name).mkdir(parents=True)
     there = Connection(path=tmp_path / "there", deliver_to="ready", collect_from="reports")
     for connection in (there, Connection()):
-        await make_slot(connection, tmp_path / "here", tmp_path / "from").place("user.csv", b"rows")
+        await create_drop_folder(connection, tmp_path / "here", tmp_path / "from").deliver("user.csv", b"rows")
     assert (tmp_path / "there" / "ready" / "user.csv").exists()
     assert (tmp_path / "here" / "user.csv").exists()
 
@@ -146,11 +146,11 @@ async def test_a_remote_that_is_away_or_closed_is_told_apart() -> None:
             raise self.error
 
     with pytest.raises(LmsUnavailableError):
-        await RemoteSlot(Shut(TransportUnavailableError("away")), "r", "l").pending("user.csv")
+        await RemoteDropFolder(Shut(TransportUnavailableError("away")), "r", "l").is_pending("user.csv")
     with pytest.raises(LmsMisconfiguredError):
-        await RemoteSlot(Shut(TransportRefusedError("closed")), "r", "l").pending("user.csv")
+        await RemoteDropFolder(Shut(TransportRefusedError("closed")), "r", "l").is_pending("user.csv")
 
 
 async def test_a_remote_folder_that_is_not_there_is_for_a_person(tmp_path: Path) -> None:
     with pytest.raises(LmsMisconfiguredError):
-        await remote_slot(tmp_path).place("user.csv", b"rows")
+        await remote_slot(tmp_path).deliver("user.csv", b"rows")

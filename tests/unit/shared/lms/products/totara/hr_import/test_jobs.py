@@ -9,7 +9,7 @@ from shared.errors import (
     LmsBusyError,
 )
 from shared.lms.products.totara.hr_import.writer import HrImport
-from shared.lms.writer_port import Answer, HierarchyItem
+from shared.lms.writer_port import OperationResult, HierarchyItem
 from tests.unit.shared.lms.conformance.rig_totara import ImportSite, seen_jobs
 from tests.unit.shared.lms.products.totara.hr_import.conftest import (
     ACCEPTED,
@@ -45,7 +45,7 @@ async def test_managers_stand_before_their_reports(place: ImportSite, staffed: H
 
 async def test_a_circle_of_managers_is_broken_and_closed_by_the_next_file(place: ImportSite, staffed: HrImport) -> None:
     boss = replace(BOSS, manager="999-1", manager_job="J1")
-    assert await staffed.put_job_assignment([NURSE, boss]) == [Answer("unknown", "manager-later"), ACCEPTED]
+    assert await staffed.put_job_assignment([NURSE, boss]) == [OperationResult("unknown", "manager-later"), ACCEPTED]
     place.run()
     assert await told(staffed) == {"J2": APPLIED}
     assert await staffed.put_job_assignment([NURSE]) == [ACCEPTED]
@@ -126,7 +126,7 @@ async def test_one_item_without_a_known_parent_does_not_spoil_the_file(place: Im
 async def test_a_parent_of_an_earlier_file_is_built_on_once_the_log_has_it(place: ImportSite, driver: HrImport) -> None:
     await driver.put_hierarchy([ward("W1")])
     place.site.run_hr_import(place.files)
-    assert await driver.put_hierarchy([ward("W2", "W1")]) == [Answer("unknown", "parent-later")]
+    assert await driver.put_hierarchy([ward("W2", "W1")]) == [OperationResult("unknown", "parent-later")]
     place.site.write_log_report(place.reports / "hr-import-log_2.csv")
     await heard(driver)
     later = await place.start()

@@ -8,12 +8,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from shared.errors import LmsMisconfiguredError
-from shared.lms.products.totara.hr_import.log import outcomes, read_log, runs
+from shared.lms.products.totara.hr_import.log import row_results, read_log, finished_runs
 from shared.lms.products.totara.hr_import.plan import plan_emails, plan_items, plan_jobs
-from shared.lms.products.totara.hr_import.rows import encodable, user_columns, written
-from shared.lms.products.totara.hr_import.state import Memory, Sent
+from shared.lms.products.totara.hr_import.rows import is_encodable, user_columns, render_csv
+from shared.lms.products.totara.hr_import.state import ImportState, SentRow
 from shared.lms.products.totara.settings import HrImportSettings
-from shared.lms.writer_port import Account, Answer, HierarchyItem, JobAssignment
+from shared.lms.writer_port import Account, OperationResult, HierarchyItem, JobAssignment
 
 NAMES = [f"K{number}" for number in range(7)]
 LINKS = st.dictionaries(st.sampled_from(NAMES), st.sampled_from([*NAMES, ""]), min_size=1)
@@ -52,8 +52,8 @@ def test_a_plan_of_items_never_holds_one_whose_parent_is_not_there(
     for item in plan.order:
         assert item.parent in there
         there.add(item.idnumber)
-    assert {item.idnumber for item in plan.order} | set(plan.refused) | plan.later == set(items)
-    assert len(plan.order) + len(plan.refused) + len(plan.later) == len(items)
+    assert {item.idnumber for item in plan.order} | set(plan.refused) | plan.deferred == set(items)
+    assert len(plan.order) + len(plan.refused) + len(plan.deferred) == len(items)
 
 
 @given(st.permutations(NAMES), st.permutations(NAMES))
@@ -64,10 +64,10 @@ def test_no_file_gives_an_address_that_somebody_holds_and_everybody_gets_theirs(
     for _ in range(2 * len(NAMES)):
         plan = plan_emails(open_ones, held)
         taken = {email: key for key, email in held.items()}
-        for key, account in plan.now.items():
+        for key, account in plan.send_now.items():
             assert taken.get(account.email, key) == key
-        held |= {key: account.email for key, account in plan.now.items()}
-        open_ones = {key: open_ones[key] for key in plan.again}
+        held |= {key: account.email for key, account in plan.send_now.items()}
+        open_ones = {key: open_ones[key] for key in plan.resend}
     assert held == wanted
 
 
@@ -75,11 +75,11 @@ def test_no_file_gives_an_address_that_somebody_holds_and_everybody_gets_theirs(
 def test_a_time_of_change_is_the_old_one_for_the_same_row_and_else_a_new_one(
     sent: list[tuple[str, int, int]],
 ) -> None:
-    memory = Memory()
+    memory = ImportState()
     given_times: list[int] = []
     last: dict[str, tuple[int, int]] = {}
     for key, content, now in sent:
-        time, repeated = memory.modified("user", key, [str(content)], now)
+        time, repeated = memory.assign_modified_time("user", key, [str(content)], now)
         assert repeated == (key in last and last[key][0] == content)
         if repeated:
             assert time == last[key][1]
@@ -93,11 +93,11 @@ def test_a_time_of_change_is_the_old_one_for_the_same_row_and_else_a_new_one(
 def test_what_is_encodable_is_read_back_as_it_was(value: str, encoding: str) -> None:
     settings = HrImportSettings(encoding=encoding, delimiter=";")  # type: ignore[arg-type]
     row = {"idnumber": "1", "firstname": value}
-    if not encodable(row, settings):
+    if not is_encodable(row, settings):
         assert encoding == "ISO-8859-1"
         return
     columns = user_columns([row], settings)
-    text = written(columns, [row], settings).decode(encoding)
+    text = render_csv(columns, [row], settings).decode(encoding)
     (read,) = list(csv.DictReader(io.StringIO(text, newline=""), delimiter=";"))
     assert read["firstname"] == value
 
@@ -119,10 +119,10 @@ START = ("user", "info", "usersync", "HR Import started")
 END = ("user", "info", "usersync", "HR Import finished")
 
 
-def of(info: str, kind: str = "error", element: str = "user", key: str = "P1") -> Answer:
+def of(info: str, kind: str = "error", element: str = "user", key: str = "P1") -> OperationResult:
     lines = read_log(report((element, kind, "checksanity", info), (element, "info", "sync", "HR Import finished")))
-    (run,) = runs(lines, 0)
-    found = outcomes(run, [Sent(key, quiet=False)])
+    (run,) = finished_runs(lines, 0)
+    found = row_results(run, [SentRow(key, quiet=False)])
     assert found is not None
     return found[key]
 
@@ -150,7 +150,7 @@ def of(info: str, kind: str = "error", element: str = "user", key: str = "P1") -
     ],
 )  # fmt: skip
 def test_lines_about_users_become_codes(info: str, code: str) -> None:
-    assert of(info) == Answer("rejected", code)
+    assert of(info) == OperationResult("rejected", code)
 
 
 @pytest.mark.parametrize(
@@ -173,46 +173,46 @@ def test_lines_about_users_become_codes(info: str, code: str) -> None:
     ],
 )  # fmt: skip
 def test_lines_about_jobs_become_codes(info: str, code: str) -> None:
-    assert of(info, element="jobassignment") == Answer("rejected", code)
+    assert of(info, element="jobassignment") == OperationResult("rejected", code)
 
 
 def test_a_value_that_was_lost_outweighs_that_the_user_was_made() -> None:
     lost = "Option 'Casual' does not exist for customfield_accounttype field. Please check user P1"
     lines = read_log(report(START, ("user", "warn", "c", lost), ("user", "info", "createuser", "created user P1"), END))
-    (run,) = runs(lines, 0)
-    assert outcomes(run, [Sent("P1", quiet=False)]) == {"P1": Answer("rejected", "menu-value-unknown")}
+    (run,) = finished_runs(lines, 0)
+    assert row_results(run, [SentRow("P1", quiet=False)]) == {"P1": OperationResult("rejected", "menu-value-unknown")}
 
 
 def test_silence_is_success_only_where_a_row_changes_nothing() -> None:
-    (run,) = runs(read_log(report(START, END)), 0)
-    assert outcomes(run, [Sent("P1", quiet=True), Sent("P2", quiet=False)]) == {
-        "P1": Answer("applied"),
-        "P2": Answer("rejected", "not-imported"),
+    (run,) = finished_runs(read_log(report(START, END)), 0)
+    assert row_results(run, [SentRow("P1", quiet=True), SentRow("P2", quiet=False)]) == {
+        "P1": OperationResult("applied"),
+        "P2": OperationResult("rejected", "not-imported"),
     }
 
 
 def test_a_run_about_other_people_is_of_another_file() -> None:
-    (run,) = runs(read_log(report(START, ("user", "info", "createuser", "created user X"), END)), 0)
-    assert outcomes(run, [Sent("P1", quiet=False)]) is None
+    (run,) = finished_runs(read_log(report(START, ("user", "info", "createuser", "created user X"), END)), 0)
+    assert row_results(run, [SentRow("P1", quiet=False)]) is None
 
 
 def test_a_run_that_goes_on_is_waited_for_and_one_that_broke_off_is_not() -> None:
-    assert list(runs(read_log(report(START)), 0)) == []
+    assert list(finished_runs(read_log(report(START)), 0)) == []
     again = [(*START, 2), (*END, 2)]
-    assert [len(run.lines) for run in runs(read_log(report(START, *again)), 0)] == [1, 2]
+    assert [len(run.lines) for run in finished_runs(read_log(report(START, *again)), 0)] == [1, 2]
 
 
 def test_what_was_read_is_not_read_again() -> None:
-    assert list(runs(read_log(report(START, END)), 2)) == []
+    assert list(finished_runs(read_log(report(START, END)), 2)) == []
 
 
 def test_a_file_refused_as_a_whole_is_refused_for_each_row_and_no_file_is_nobodys() -> None:
     bad = ("user", "error", "unknown", 'CSV file not valid, missing field "email"')
-    (run,) = runs(read_log(report(START, bad)), 0)
-    assert outcomes(run, [Sent("P1", quiet=True)]) == {"P1": Answer("rejected", "file-refused")}
+    (run,) = finished_runs(read_log(report(START, bad)), 0)
+    assert row_results(run, [SentRow("P1", quiet=True)]) == {"P1": OperationResult("rejected", "file-refused")}
     none = ("user", "error", "unknown", "No file to import (file path: /x/user.csv)")
-    (run,) = runs(read_log(report(START, none)), 0)
-    assert run.idle
+    (run,) = finished_runs(read_log(report(START, none)), 0)
+    assert run.is_idle
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import pytest
 from shared.errors import ConfigurationError
 from shared.lms.products.totara.hr_import import state as memory
 from shared.lms.products.totara.hr_import.writer import HrImport
-from shared.lms.writer_port import ProfileField, Sought
+from shared.lms.writer_port import ProfileField, AccountSearchCriteria
 from tests.unit.shared.lms.conformance.rig_totara import ImportSite
 from tests.unit.shared.lms.products.totara.hr_import.conftest import (
     ACCEPTED,
@@ -36,16 +36,16 @@ async def test_news_of_an_earlier_process_come_to_the_next(place: ImportSite, dr
     await driver.ensure_account([ZOE])
     place.run()
     assert await told(await place.start()) == {"999-1": APPLIED}
-    assert await (await place.start()).news() == []
+    assert await (await place.start()).fetch_deferred_results() == []
 
 
 async def test_news_that_nobody_noted_come_again_to_the_next_process(place: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([ZOE])
     place.run()
-    first = await driver.news()
-    assert first == await driver.news() != []
+    first = await driver.fetch_deferred_results()
+    assert first == await driver.fetch_deferred_results() != []
     assert await heard(await place.start()) == first
-    assert await (await place.start()).news() == []
+    assert await (await place.start()).fetch_deferred_results() == []
 
 
 async def test_news_that_come_between_asking_and_noting_are_told_the_next_time(
@@ -53,12 +53,12 @@ async def test_news_that_come_between_asking_and_noting_are_told_the_next_time(
 ) -> None:
     await driver.ensure_account([ZOE])
     place.run()
-    assert [one.key for one in await driver.news()] == ["999-1"]
+    assert [one.key for one in await driver.fetch_deferred_results()] == ["999-1"]
     await driver.ensure_account([replace(ZOE, idnumber="999-2", username="tom", email="tom@trust.example")])
     place.run()
     await driver.check()
-    await driver.noted()
-    assert [one.key for one in await driver.news()] == ["999-2"]
+    await driver.acknowledge_results()
+    assert [one.key for one in await driver.fetch_deferred_results()] == ["999-2"]
 
 
 async def test_a_row_that_was_sent_keeps_its_time_of_change_in_the_next_process(
@@ -108,10 +108,10 @@ async def test_a_site_that_deletes_users_is_left_alone_until_somebody_has_mended
     place.run()
     await driver.suspend(["999-1"])
     place.run()
-    await driver.news()
+    await driver.fetch_deferred_results()
     assert [one.code for one in await (await place.start()).check()] == ["delete-mode"]  # another replica's, too
-    kept = await memory.Memory.recall(place.shelf, Path("none"))
-    keeping = HrImport(settings(delete_mode="keep"), place.slot, place.clock, memory=kept)
+    kept = await memory.ImportState.load(place.shelf, Path("none"))
+    keeping = HrImport(settings(delete_mode="keep"), place.slot, place.clock, state=kept)
     assert await keeping.check() == []  # it suspends without asking for a deletion
     monkeypatch.setattr(memory, "STARTED", memory.time.time())
     assert await (await place.start()).check() == []
@@ -127,7 +127,7 @@ async def test_without_a_log_nothing_is_told(place: ImportSite) -> None:
 
 async def test_a_folder_cannot_be_asked(driver: HrImport) -> None:
     assert await driver.find_account("999-1") is None
-    assert await driver.candidates([Sought("999-1"), Sought("999-2")]) == [[], []]
+    assert await driver.find_candidates([AccountSearchCriteria("999-1"), AccountSearchCriteria("999-2")]) == [[], []]
     assert await driver.adopt("4", "999-1") == rejected("not-by-this-driver")
     await driver.close()
 
@@ -143,5 +143,5 @@ async def test_of_a_refused_row_it_is_known_whether_the_account_is_there(place: 
     await (await place.start()).ensure_account([new])
     place.run()
     (made,) = await heard(await place.start())
-    assert (changed.answer, made.answer) == (rejected("username-taken"), rejected("username-taken"))
-    assert (changed.answer.there, made.answer.there) == (True, False)
+    assert (changed.result, made.result) == (rejected("username-taken"), rejected("username-taken"))
+    assert (changed.result.account_exists, made.result.account_exists) == (True, False)
