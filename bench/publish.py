@@ -28,13 +28,13 @@ from bench.raw import RawClient, plain_message
 from esrbridge.local import LocalRabbitMQ, postgres, rabbitmq
 from sandbox.esr.system import SandboxEsr
 from services.ingest import main as ingest
-from services.ingest.splitting import files as splitter
+from services.ingest.splitting import splitter
 from shared.clock import FixedClock
 from shared.config import BridgeConfig, TrustConfig
 from shared.db.engine import TrustReader, make_engine
 from shared.db.migrate import migrate
 from shared.db.releases import SERVICES
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.broker import Broker
 from shared.messaging.frames import FrameEncoder
 from shared.messaging.memory import MemoryBroker

@@ -20,12 +20,12 @@ from esrbridge.commands.options import exit_on_error
 from esrbridge.embedded import Bridge
 from esrbridge.local_client import create_local_client
 from esrbridge.once import CONFIG, clock_at, with_bridge
-from services.console.notices.desk import Notifier
+from services.console.notices.notifier import Notifier
 from services.console.web.access.demo import ACCOUNTS, DemoAccounts
 from services.console.web.wiring import build_demo_pages
 from shared.clock import Clock
 from shared.config import load_config
-from shared.config.reading import read_settings
+from shared.config.loading import read_settings
 from shared.errors import ConfigurationError
 from shared.settings.parts import split_config
 from shared.settings.watching import FileSignatures, read_signatures

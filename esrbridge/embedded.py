@@ -26,8 +26,8 @@ from services.console import main as console
 from services.ingest import main as ingest
 from services.ingest import store as ingest_store
 from services.outbound import main as outbound
-from services.outbound.lms import standing
-from services.outbound.lms.site import DriverFactory, create_drivers
+from services.outbound.lms import connection_state
+from services.outbound.lms.drivers import DriverFactory, create_drivers
 from services.outbound.reconcile import JOB as RECONCILE
 from services.people import main as people
 from shared.backoff import compute_backoff
@@ -36,7 +36,7 @@ from shared.config import BridgeConfig
 from shared.db.engine import TrustReader, make_engine
 from shared.db.migrate import login, migrate_at
 from shared.db.releases import SERVICES
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import LmsUnavailableError
 from shared.messaging.memory import Chaos, MemoryBroker
 from shared.messaging.message import Message
@@ -124,7 +124,7 @@ class Bridge:
         for part in self.components.values():
             await part.work.outbox.reopen()
         async with self.components["outbound"].work.engine.begin() as connection:
-            await standing.reset_all(connection)
+            await connection_state.reset_all(connection)
         await self._run_jobs(self.components["ingest"].on_demand)
 
     async def _run_pass(self, consumers: list[asyncio.Task[None]]) -> int:

@@ -11,7 +11,7 @@ from typing import Final
 from shared.clock import Clock, FixedClock, SystemClock
 from shared.config import BridgeConfig, TrustConfig
 from shared.errors import ConfigurationError
-from shared.telemetry import configure_logging
+from shared.structured_logging import configure_logging
 
 CONFIG: Final = "bridge.yaml"
 

@@ -7,7 +7,7 @@ import httpx2
 
 from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
-from services.outbound.lms.site import LmsDrivers, create_drivers
+from services.outbound.lms.drivers import LmsDrivers, create_drivers
 from shared.clock import Clock
 from shared.config import TrustConfig
 from shared.config.secret_file import create_secret_reader

@@ -13,9 +13,9 @@ from esrbridge.folder import CONFIG, NOW, STATE, lock_folder, clock_at, log_file
 from esrbridge.lms import embedded_site
 from esrbridge.notifications import create_notice_desk
 from esrbridge.progress import progress_bars
-from esrbridge.reports.needs import record_issues
+from esrbridge.reports.issues import record_issues
 from esrbridge.reports.report import collect_report
-from esrbridge.writing import wait_for_writers
+from esrbridge.wait_for_uploads import wait_for_writers
 from services.console.notices.recipients import list_channels
 from shared.clock import Clock
 from shared.config import load_config

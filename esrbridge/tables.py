@@ -13,7 +13,7 @@ from shared.clock import Clock
 from shared.config import BridgeConfig, load_config
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES, is_current
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 
 ResultT = TypeVar("ResultT")

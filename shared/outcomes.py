@@ -12,7 +12,7 @@ class Outcomes(msgspec.Struct, frozen=True, omit_defaults=True):
     """Outcomes of lines of one file, as ``(first line, last line, outcome, revision)``.
 
     ``codes`` has ``(line, code)`` for dead-lettered lines. ``told`` has the sender's watermarks for the file: ``(shard,
-    events published, events republished)``; see ``shared.db.numbered.told``. They only increase.
+    events published, events republished)``; see ``shared.db.numbered.sequencer``. They only increase.
     """
 
     vpd: str

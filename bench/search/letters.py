@@ -12,12 +12,14 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from bench.search.asking import Ask, Question
 from bench.search.filling import PEOPLE, PER_FILE, START, VPD
-from services.console import audit, store, trail
+from services.console import audit
+from services.console import store
+from services.console import audit_trail
 from services.console.dead_letters.age import find_oldest
 from services.console.dead_letters.grouping import count_open_by_code, list_groups_by_cause
 from services.console.dead_letters.search import Search, list_page
 from services.console.runs.operations import list_items, list_operations, get_operation
-from services.console.trail import AuditFilter as Wanted
+from services.console.audit_trail import AuditFilter as Wanted
 from shared.db.engine import TrustReader
 
 GROUP: Final = "dead letters"
@@ -133,13 +135,13 @@ def _others(
     yield "letters of a plan", lambda c: list_items(c, VPD, plan, after=DICE.randrange(100_000))
     yield "letters of a plan that failed", lambda c: list_items(c, VPD, plan, state="failed")
     yield "letters of a plan in a state that none has", lambda c: list_items(c, VPD, plan, state="quiet")
-    yield "audit", lambda c: trail.list_entries(c, VPD, Wanted())
-    yield "audit of one person", lambda c: trail.list_entries(c, VPD, Wanted(who="person-3"))
-    yield "audit of one who did little", lambda c: trail.list_entries(c, VPD, Wanted(who="person-rare"))
-    yield "audit of one who did nothing", lambda c: trail.list_entries(c, VPD, Wanted(who="nobody"))
-    yield "audit of a rare deed", lambda c: trail.list_entries(c, VPD, Wanted(deed="link"))
+    yield "audit", lambda c: audit_trail.list_entries(c, VPD, Wanted())
+    yield "audit of one person", lambda c: audit_trail.list_entries(c, VPD, Wanted(who="person-3"))
+    yield "audit of one who did little", lambda c: audit_trail.list_entries(c, VPD, Wanted(who="person-rare"))
+    yield "audit of one who did nothing", lambda c: audit_trail.list_entries(c, VPD, Wanted(who="nobody"))
+    yield "audit of a rare deed", lambda c: audit_trail.list_entries(c, VPD, Wanted(deed="link"))
     yield "audit of a plan", lambda c: audit.list_actions(c, VPD, operation=1)
-    yield "audit of a day", lambda c: trail.list_entries(c, VPD, _wanted_day())
+    yield "audit of a day", lambda c: audit_trail.list_entries(c, VPD, _wanted_day())
 
 
 def file_of(number: int) -> str:

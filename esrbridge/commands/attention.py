@@ -20,7 +20,7 @@ def acknowledge(
     now: Now = None,
 ) -> None:
     """Accept an issue as it is: it needs no attention until it gets worse."""
-    from shared.attention.matters import IssueKind
+    from shared.attention.issues import IssueKind
     from shared.contracts import console as contract
 
     with exit_on_error():

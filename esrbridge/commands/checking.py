@@ -19,7 +19,7 @@ def check(
     Lists each error with its file, line and remedy.
     """
     from esrbridge.folder import CONFIG
-    from esrbridge.settings.faults import validate_settings
+    from esrbridge.settings.validation import validate_settings
 
     with exit_on_error():
         trusts, errors = validate_settings(path / CONFIG if path.is_dir() else path, secrets=secrets)

@@ -15,7 +15,7 @@ from rich.text import Text
 from esrbridge.commands.options import Now, Trust, run_async, create_target, exit_on_error, print_json
 from shared.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
 from shared.errors import ConfigurationError
-from shared.files import create_private_file
+from shared.atomic_files import create_private_file
 
 Format = Literal["text", "json", "csv", "xlsx"]
 
@@ -81,7 +81,7 @@ def compliance(
 
 def _write_report(report: dict[str, Any], form: Format, output: Path | None) -> None:
     """Print a report, or write it to a file atomically."""
-    from services.competency.compliance.sheets import as_csv, export_report
+    from services.competency.compliance.export import as_csv, export_report
 
     if output is not None:
         part = output.with_name(f".{output.name}.part")

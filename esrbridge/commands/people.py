@@ -8,7 +8,7 @@ import typer
 
 from esrbridge.commands.options import Now, Trust, Why, run_and_print, run_async, create_target, exit_on_error
 from shared.errors import ConfigurationError
-from shared.files import create_private_file
+from shared.atomic_files import create_private_file
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
@@ -35,7 +35,7 @@ def file(
     output: Annotated[Path | None, typer.Option("--output", help="Write to this file.", dir_okay=False)] = None,
 ) -> None:
     """Export everything held about one person, values included, for a subject access request."""
-    from services.console.person_file import iter_values
+    from services.console.subject_access import iter_values
     from shared.contracts import console as contract
     from shared.spreadsheets import write_csv
 

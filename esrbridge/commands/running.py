@@ -51,7 +51,7 @@ def forget(
     Reads ESRBRIDGE_ADMIN_DATABASE_URL, as `migrate` does.
     """
     from esrbridge.settings.passwords import administrators_url
-    from shared.db.forgetting import count_or_purge
+    from shared.db.purge_trust import count_or_purge
 
     with exit_on_error():
         url = administrators_url(os.environ)

@@ -9,14 +9,14 @@ from shared.clock import SystemClock
 from shared.config import BridgeConfig
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import ConfigurationError
 from shared.json_types import Json
 from shared.messaging.memory import MemoryBroker
 from shared.service.component import Context
 from shared.service.loops import ServiceLoops
 from shared.service.web import create_http_app
-from shared.settings.follower import StaticConfigSource
+from shared.settings.config_source import StaticConfigSource
 
 
 def build_openapi(service: str) -> Json:

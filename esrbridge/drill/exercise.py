@@ -25,13 +25,13 @@ from esrbridge.drill.accounts import Leavers, MistakenLeavers
 from esrbridge.drill.completions import Refused, Silence
 from esrbridge.drill.files import MissingFile, TruncatedFullFile
 from esrbridge.drill.incidents import Incident, Verdict
-from esrbridge.drill.letters import FailureBurst, PoisonRecord
+from esrbridge.drill.dead_letters import FailureBurst, PoisonRecord
 from esrbridge.drill.lms import SECRETS, TOKEN, TokenRejected
 from esrbridge.drill.stage import LAST_NIGHT, MAIL, NOW, DrillTrust, at, read_trust_state
 from esrbridge.embedded import Bridge
 from esrbridge.once import CONFIG, with_bridge
 from esrbridge.reports.report import collect_report
-from services.console.dead_letters.checking import clear_profile_cache
+from services.console.dead_letters.validation import clear_profile_cache
 from shared.clock import FixedClock
 from shared.errors import ConfigurationError
 

@@ -5,25 +5,25 @@ from typing import Any, Protocol
 
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from esrbridge.folder import select_trusts
-from esrbridge.nights import create_run_histories
-from esrbridge.reports.needs import read_issues
+from esrbridge.schedules import create_run_histories
+from esrbridge.reports.issues import read_issues
 from services.competency import store as competency
 from services.confirmations import store as confirmations
 from services.console import store as console
 from services.console.dead_letters import actions
 from services.ingest import store as ingest
-from services.ingest.arrival import watch
+from services.ingest.arrival import calendar_monitor
 from services.ingest.checking import roster
-from services.ingest.towards_esr.requests import list_requests
+from services.ingest.towards_esr.full_file_requests import list_requests
 from services.outbound import store as outbound
-from services.outbound.accounts.desk import count_pending_decisions
-from services.outbound.lms import standing
+from services.outbound.accounts.commands import count_pending_decisions
+from services.outbound.lms import connection_state
 from services.people import store as people
-from shared.attention.matters import IssueKind
+from shared.attention.issues import IssueKind
 from shared.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
 from shared.db.engine import TrustReader
-from shared.nights.book import RunHistory
+from shared.nights.history import RunHistory
 
 
 class ReportSource(Protocol):
@@ -54,7 +54,7 @@ async def _trust_report(bridge: ReportSource, histories: Mapping[str, RunHistory
     async with readers["ingest"].trust(vpd) as connection:
         files = await ingest.list_all(connection, vpd)
         absent = await roster.list_absent(connection, vpd)
-        alarms = await watch.list_alarms(connection, vpd)
+        alarms = await calendar_monitor.list_alarms(connection, vpd)
         requests = await list_requests(connection, vpd)
     async with readers["people"].trust(vpd) as connection:
         states = await people.count_by_state(connection, vpd)
@@ -65,7 +65,7 @@ async def _trust_report(bridge: ReportSource, histories: Mapping[str, RunHistory
         counts = await outbound.count_by_state(connection, vpd)
         account_warnings = await outbound.count_account_warnings(connection, vpd)
         questions = await count_pending_decisions(connection, vpd)
-        lms_state = (await standing.load(connection, [vpd]))[vpd]
+        lms_state = (await connection_state.load(connection, [vpd]))[vpd]
     async with readers["confirmations"].trust(vpd) as connection:
         refused = await confirmations.count_refused(connection, vpd)
         confirmation_issues = await confirmations.attention_counts(connection, vpd)

@@ -8,9 +8,9 @@ from rich.console import Console
 from rich.table import Table
 
 from esrbridge.reports.report import needs_attention
-from esrbridge.reports.steps import next_step
+from esrbridge.reports.next_steps import next_step
 from shared.accounting import WORDS
-from shared.attention.matters import IssueKind
+from shared.attention.issues import IssueKind
 from shared.codes import AccountCode
 from shared.esr.faults import is_warning
 

@@ -8,8 +8,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
 from services.console.dead_letters import actions
-from services.console.dead_letters.checking import RecordValidator
-from services.console.dead_letters.showing import to_edit_history
+from services.console.dead_letters.validation import RecordValidator
+from services.console.dead_letters.views import to_edit_history
 from shared.config import BridgeConfig
 from shared.contracts.dead_letters import GET_LETTER, LIST_EDITS
 from shared.contracts.operation import Audit

@@ -12,7 +12,7 @@ from typing import Final
 from sandbox.catalogue import COMPETENCES, Competence
 from sandbox.esr.format import END_OF_TIME, add_months, format_day, format_timestamp, parse_day
 from sandbox.esr.ledger import NEXT_FILE, Ledger, RecordValues
-from sandbox.invented import Identity, ascii_slug, random_identity, random_last_name
+from sandbox.fake_people import Identity, ascii_slug, random_identity, random_last_name
 
 #: User status of an application → Oracle's system status.
 APPLICANT_STATUSES: Final = {

@@ -18,9 +18,9 @@ from sandbox.esr import inbox as esr_inbox
 from sandbox.esr import trust
 from sandbox.esr.format import NEVER, FileName, build_file, format_day, format_record, format_midnight, format_timestamp, parse_name
 from sandbox.esr.ledger import SCHEMA, Ledger
-from sandbox.esr.mail import FileLog
-from sandbox.esr.returns import FeedResponses
-from sandbox.esr.truth import EsrInspector
+from sandbox.esr.file_log import FileLog
+from sandbox.esr.feed_responses import FeedResponses
+from sandbox.esr.inspector import EsrInspector
 from shared.errors import ConfigurationError, FileRefusedError
 
 LONDON: Final = ZoneInfo("Europe/London")

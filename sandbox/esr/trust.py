@@ -9,7 +9,7 @@ from sandbox.catalogue import COMPETENCES, LOCAL, Competence
 from sandbox.esr.format import add_months, format_day, format_midnight
 from sandbox.esr.hr import APPLICANT_STATUSES, HumanResources, achievement_date
 from sandbox.esr.ledger import FILE_AFTER_NEXT, NEXT_FILE, Ledger
-from sandbox.invented import seeded_random
+from sandbox.fake_people import seeded_random
 
 _FOUNDED: Final = "20200401"
 _WARDS: Final = ("Ward 7", "Ward 9", "Outpatients", "Theatres", "Pharmacy", "Estates")

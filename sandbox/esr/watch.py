@@ -13,8 +13,8 @@ from typing import Final
 from sandbox import database
 from sandbox.esr.format import LAYOUTS, FileName, split_lines, parse_name, split_record, parse_fields
 from sandbox.esr.ledger import SENT, Ledger
-from sandbox.esr.mail import FileLog
-from sandbox.esr.returns import FeedResponses
+from sandbox.esr.file_log import FileLog
+from sandbox.esr.feed_responses import FeedResponses
 from sandbox.esr.system import SandboxEsr
 from shared.clock import Clock, SystemClock
 

@@ -12,7 +12,7 @@ from pydantic import BaseModel, ConfigDict
 
 from sandbox.lms.operations import Operation
 from sandbox.lms.site import MAX_OPERATIONS, SandboxLms
-from sandbox.lms.values import SandboxResult
+from sandbox.lms.validation import SandboxResult
 
 CallNext = Callable[[Request], Awaitable[Response]]
 

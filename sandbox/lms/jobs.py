@@ -7,7 +7,7 @@ and a parent before its child organisation. Nobody can be their own manager. Job
 import sqlite3
 from typing import Final, Literal
 
-from sandbox.lms.values import SandboxResult, BaseOperation, RejectedError, Text, applied, require_account, require_values
+from sandbox.lms.validation import SandboxResult, BaseOperation, RejectedError, Text, applied, require_account, require_values
 
 SCHEMA: Final = """
 create table if not exists job (idnumber text primary key, account text not null, full_name text not null,

@@ -12,7 +12,7 @@ from zoneinfo import ZoneInfo
 
 from sandbox.database import next_number
 from sandbox.esr.format import add_months, write_atomically
-from sandbox.invented import seeded_random
+from sandbox.fake_people import seeded_random
 from sandbox.lms.operations import certify
 
 LONDON: Final = ZoneInfo("Europe/London")

@@ -14,7 +14,7 @@ from pydantic import Field
 
 from sandbox.lms import jobs
 from sandbox.lms.jobs import PutHierarchy, PutJob, RemoveJob
-from sandbox.lms.values import (
+from sandbox.lms.validation import (
     MAX_LENGTHS,
     SandboxResult,
     BaseOperation,

@@ -19,7 +19,7 @@ from sandbox.catalogue import CATALOGUE, COMPETENCES
 from sandbox.lms import learners
 from sandbox.lms import operations as lms_operations
 from sandbox.lms.operations import Operation
-from sandbox.lms.values import SandboxResult
+from sandbox.lms.validation import SandboxResult
 from shared.json_types import Json
 
 __all__ = ["CATALOGUE", "MAX_OPERATIONS", "SandboxLms"]

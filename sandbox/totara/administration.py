@@ -12,7 +12,7 @@ from zoneinfo import ZoneInfo
 from sandbox import database
 from sandbox.totara import state
 from sandbox.totara.state import FieldType, TotaraSettings
-from shared.files import write_atomically
+from shared.atomic_files import write_atomically
 from shared.json_types import Json
 
 # The site's built-in accounts.

@@ -16,7 +16,7 @@ from sandbox import database
 from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
 from sandbox.totara.certifications import upload
-from sandbox.totara.certifications.file import UploadSettings
+from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.certifications.rules import METHODS, UnusableSettingsError, calculate_renewal
 from sandbox.totara.engine import RefusedError
 from sandbox.totara.state import TotaraSettings

@@ -13,7 +13,7 @@ from typing import Final
 
 from sandbox import database
 from sandbox.totara import jobs, users
-from sandbox.totara.certifications.life import TotaraCertifications
+from sandbox.totara.certifications.lifecycle import TotaraCertifications
 from sandbox.totara.engine import GraphQlEngine, ComplexityMeter, RefusedError
 from sandbox.totara.hr_import import task as totara_import
 from sandbox.totara.plugin import SandboxPlugin

@@ -5,7 +5,7 @@ from fastapi import APIRouter
 from services.competency import queue, store, views
 from services.competency.comparison import store as comparisons
 from services.competency.mappings import versions
-from services.competency.mappings.desk import MappingCommands
+from services.competency.mappings.commands import MappingCommands
 from shared.config.mappings import MappingSet, mappings_from_json
 from shared.contracts import competency, mappings
 from shared.contracts.base import Counts, Reason

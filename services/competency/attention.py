@@ -8,8 +8,8 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.mappings.versions import BRIDGE_YAML
-from services.competency.uploads.round import NOT_SHOWN_WARNING, MAX_WRITE_ATTEMPTS
-from shared.attention.matters import Issue, IssueKind
+from services.competency.uploads.verifier import NOT_SHOWN_WARNING, MAX_WRITE_ATTEMPTS
+from shared.attention.issues import Issue, IssueKind
 from shared.config import TrustConfig
 
 

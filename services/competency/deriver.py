@@ -9,19 +9,19 @@ from collections.abc import Mapping as Dictionary
 from typing import Final
 
 from services.competency import queue, store
-from services.competency.announce import publish_decision, line_outcome
+from services.competency.decision_events import publish_decision, line_outcome
 from services.competency.compliance import store as compliance
 from services.competency.compliance.holdings import compute_holdings
 from services.competency.domain import Catalogue, Decision, decide
 from services.competency.mappings import versions
-from services.competency.meaning.towards_esr import WrittenByBridge
+from services.competency.meaning.to_esr import WrittenByBridge
 from services.competency.store import StoredDecision, PersonKey
 from shared.accounting import Fate
 from shared.clock import Clock
 from shared.config import BridgeConfig
 from shared.config.mappings import MappingSet, mappings_from_json, mappings_from_config
 from shared.db.facts import FactStore
-from shared.db.unit import UnitOfWork
+from shared.db.unit_of_work import UnitOfWork
 from shared.errors import DecisionError
 from shared.events import Cause, MappingMissing
 from shared.facts import Fact, newest

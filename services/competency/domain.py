@@ -14,16 +14,16 @@ import msgspec
 
 from services.competency.meaning.catalogue import Catalogue, Definition
 from services.competency.meaning.decision import IGNORED_OUTCOMES, PARKED_OUTCOMES, PreviousDecisions, Decision, PersonState
-from services.competency.meaning.learning import Completion, Element, ReportRow
-from services.competency.meaning.standing import certification_statuses
-from services.competency.meaning.towards_esr import (
+from services.competency.meaning.training_records import Completion, Element, ReportRow
+from services.competency.meaning.certification_status import certification_statuses
+from services.competency.meaning.to_esr import (
     NOTHING_WRITTEN,
     WrittenByBridge,
     EsrAchievement,
     decide_completion,
     deduplicate_for_esr,
 )
-from services.competency.meaning.towards_lms import Achievement, PersonContext, parse_achievement, decide_achievement
+from services.competency.meaning.to_lms import Achievement, PersonContext, parse_achievement, decide_achievement
 from shared.facts import Fact
 
 __all__ = [

@@ -9,22 +9,25 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Final
 
-from services.competency import answers, queue, store
-from services.competency.comparison.round import FullFileComparer
+from services.competency import esr_confirmations
+from services.competency import queue
+from services.competency import store
+from services.competency.comparison.comparer import FullFileComparer
 from services.competency.compliance import store as compliance
 from services.competency.deriver import NO_CAUSE, DecisionDeriver, Mappings
-from services.competency.mappings import listed, versions
-from services.competency.mappings.desk import MappingCommands
+from services.competency.mappings import lms_certifications
+from services.competency.mappings import versions
+from services.competency.mappings.commands import MappingCommands
 from services.competency.meaning.catalogue import competence_names
-from services.competency.reading import parse_deletion, parse_fact
+from services.competency.record_parsing import parse_deletion, parse_fact
 from services.competency.store import PersonKey
-from services.competency.uploads.round import UploadVerifier
+from services.competency.uploads.verifier import UploadVerifier
 from shared import events, records
 from shared.accounting import Fate
 from shared.config import BridgeConfig
 from shared.db.facts import FactStore
-from shared.db.news import select_changed_facts
-from shared.db.unit import UnitOfWork, UnitOfWorkFactory
+from shared.db.changed_facts import select_changed_facts
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause
 from shared.facts import Fact
 from shared.messaging.message import Message
@@ -85,7 +88,7 @@ class CompetencyHandlers:
         async with self._work.unit() as uow:
             mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in people}) if people else {}
             await self.deriver.derive_people(uow, mappings, {key: event.cause for key, event in people.items()})
-            await answers.save_confirmations(uow.connection, answers.filter_confirmations(received), self._work.clock.now())
+            await esr_confirmations.save_confirmations(uow.connection, esr_confirmations.filter_confirmations(received), self._work.clock.now())
             await self.uploads.on_events(uow, received)
             await self.comparer.on_events(uow, messages, received)
 
@@ -118,7 +121,7 @@ class CompetencyHandlers:
         """Store the LMS's certifications and queue the people affected by changed renewal terms."""
         async with self._work.unit() as uow:
             mappings = await self.deriver.lock_mappings(uow, {listing.vpd for listing in listings})
-            for vpd, changed in (await listed.save_listings(uow.connection, listings)).items():
+            for vpd, changed in (await lms_certifications.save_listings(uow.connection, listings)).items():
                 rows = [row for row in mappings[vpd].mappings if row.certification in changed]
                 names = competence_names(rows, await self.deriver.load_catalogue(uow, vpd, mappings[vpd]))
                 await queue.enqueue(uow.connection, vpd, names, [row.certification for row in rows])

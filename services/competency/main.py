@@ -6,17 +6,17 @@ from services.competency import attention, handlers
 from services.competency.api import make_router
 from services.competency.compliance.api import add_compliance_routes
 from services.competency.handlers import CompetencyHandlers
-from services.competency.person_file import PERSONAL_DATA
+from services.competency.subject_access import PERSONAL_DATA
 from services.competency.schema import METADATA
-from services.competency.telling import build_publishers
-from shared.bundles import known
+from services.competency.republish import build_publishers
+from shared.bundles import unchanged_filter
 from shared.messaging.consumer import Consumer
 from shared.nights import runner
-from shared.nights.duties import create_new_day_task
+from shared.nights.tasks import create_new_day_task
 from shared.nights.runner import Scheduler
-from shared.person_file import add_export_route
-from shared.retelling import retelling
-from shared.retelling.retelling import StateRepublisher
+from shared.subject_access import add_export_route
+from shared.retelling import republisher as retelling
+from shared.retelling.republisher import StateRepublisher
 from shared.service.component import Component, Context, BackgroundTask
 from shared.service.runtime import serve
 
@@ -33,7 +33,7 @@ def build(context: Context) -> Component:
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
     give_up, lanes = context.work.dead_letter, context.lanes
-    bundles = known.UnchangedRecordFilter(NAME, context.work)
+    bundles = unchanged_filter.UnchangedRecordFilter(NAME, context.work)
     scheduler = Scheduler(context.work, context.config.trusts, [create_new_day_task(competency.tick, context.work.prune_counters)], METADATA)
     republisher = StateRepublisher(
         context.work,
@@ -52,7 +52,7 @@ def build(context: Context) -> Component:
                 handlers.BUNDLES_QUEUE,
                 bundles.on_bundles,
                 bundles.handle_failure,
-                batch=known.BUNDLES_PER_BATCH,
+                batch=unchanged_filter.BUNDLES_PER_BATCH,
                 lanes=lanes,
             ),
             Consumer(

@@ -9,7 +9,7 @@ from sqlalchemy import func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.domain import Catalogue, Decision, Definition, PersonState
-from services.competency.mappings.listed import load_certifications
+from services.competency.mappings.lms_certifications import load_certifications
 from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEMA
 from shared.config.mappings import MappingSet
 from shared.db.bulk import build_bulk_insert

@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations import store
 from services.confirmations.ledger import completions as ledger
-from services.confirmations.ledger import figures
+from services.confirmations.ledger import stats
 from shared.config import BridgeConfig
 from shared.contracts import confirmations as contract
 from shared.contracts.base import Counts
@@ -63,26 +63,26 @@ def _add_totals(router: APIRouter, reader: TrustReader) -> None:
     async def list_sent_files(vpd: Vpd, query: contract.SentFileQuery) -> Json:
         """List completion files with their totals and open references, newest first."""
         async with _open_connection(reader, vpd) as connection:
-            files, cursor = await figures.list_sent_files(connection, vpd, query.after, query.limit, only=query.file or "")
+            files, cursor = await stats.list_sent_files(connection, vpd, query.after, query.limit, only=query.file or "")
         return {"files": files, "next": cursor}
 
     @handle(router, contract.LIST_NIGHTS)
     async def list_nights(vpd: Vpd, query: contract.DayRange) -> list[Json]:
         """List the totals of each day's completion files, newest first."""
         async with _open_connection(reader, vpd) as connection:
-            return await figures.daily_totals(connection, vpd, since=query.since, until=query.until)
+            return await stats.daily_totals(connection, vpd, since=query.since, until=query.until)
 
     @handle(router, contract.LIST_REFUSALS)
     async def list_refusals(vpd: Vpd) -> list[Json]:
         """Count refusals by ESR's code, with what each means, what to do and what happens automatically."""
         async with _open_connection(reader, vpd) as connection:
-            return await figures.summarise_refusals(connection, vpd)
+            return await stats.summarise_refusals(connection, vpd)
 
     @handle(router, contract.LIST_ANOMALIES)
     async def list_anomalies(vpd: Vpd, query: contract.PageQuery) -> Json:
         """List the confirmations that still match no item, or contradict another."""
         async with _open_connection(reader, vpd) as connection:
-            anomalies, cursor = await figures.list_anomalies(connection, vpd, query.after, query.limit)
+            anomalies, cursor = await stats.list_anomalies(connection, vpd, query.after, query.limit)
         return {"unmatched": anomalies, "next": cursor}
 
 

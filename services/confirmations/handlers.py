@@ -10,14 +10,14 @@ from sqlalchemy import Table
 from services.confirmations import intake
 from services.confirmations.domain import ConfirmationDetail
 from services.confirmations.intake import CMC_STREAM, Row
-from services.confirmations.lives import save_history
+from services.confirmations.completion_history import save_history
 from services.confirmations.locks import FileKey
 from services.confirmations.metrics import count_refusals
-from services.confirmations.settling.items import LinesByFile, ConfirmationMatcher
-from services.confirmations.settling.oddities import ReferenceKey
+from services.confirmations.settling.matcher import LinesByFile, ConfirmationMatcher
+from services.confirmations.settling.anomalies import ReferenceKey
 from shared import events, records
 from shared.codes import MessageCode
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import RecordError
 from shared.messaging.message import Message
 from shared.records import Record

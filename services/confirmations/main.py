@@ -1,23 +1,24 @@
 """Wiring of ``confirmations``: run with ``python -m services.confirmations.main``."""
 
-from services.confirmations import handlers, nightly
+from services.confirmations import handlers
+from services.confirmations import scheduled_tasks
 from services.confirmations.api import make_router
 from services.confirmations.domain import ConfirmationDetail
 from services.confirmations.handlers import ConfirmationHandlers
 from services.confirmations.ledger import attention
-from services.confirmations.person_file import PERSONAL_DATA
+from services.confirmations.subject_access import PERSONAL_DATA
 from services.confirmations.schema import METADATA
-from services.confirmations.telling import PUBLISHERS
-from services.confirmations.watch import ConfirmationMonitor
+from services.confirmations.republish import PUBLISHERS
+from services.confirmations.monitor import ConfirmationMonitor
 from shared.config import TrustConfig
 from shared.esr.profile import Profile
 from shared.messaging.consumer import Consumer
 from shared.nights import runner
 from shared.nights.runner import Scheduler
-from shared.person_file import add_export_route
-from shared.profiles import load_profiles
-from shared.retelling import retelling
-from shared.retelling.retelling import StateRepublisher
+from shared.subject_access import add_export_route
+from shared.trust_profiles import load_profiles
+from shared.retelling import republisher as retelling
+from shared.retelling.republisher import StateRepublisher
 from shared.service.component import Component, Context, BackgroundTask
 from shared.service.runtime import serve
 
@@ -29,7 +30,7 @@ def build(context: Context) -> Component:
     trusts = context.config.trusts
     confirmations = ConfirmationHandlers(context.work, confirmation_details(load_profiles(trusts)))
     monitor = build_monitor(context, trusts)
-    scheduler = Scheduler(context.work, trusts, [nightly.build_overdue_task(monitor)], METADATA)
+    scheduler = Scheduler(context.work, trusts, [scheduled_tasks.build_overdue_task(monitor)], METADATA)
     republisher = StateRepublisher(context.work, context.broker, context.config.trusts, PUBLISHERS, METADATA)
     return Component(
         name=NAME,

@@ -5,7 +5,7 @@ from typing import Any, Final
 from sqlalchemy import Row, literal, select, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.confirmations.ledger.figures import (
+from services.confirmations.ledger.stats import (
     MAX_PAGE_ROWS,
     count_by_state,
     count_refused,

@@ -10,14 +10,14 @@ from services.console import audit, store
 from services.console.dead_letters import actions
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.age import AgeMonitor
-from services.console.dead_letters.checking import RecordValidator
+from services.console.dead_letters.validation import RecordValidator
 from services.console.dead_letters.grouping import list_groups_by_cause
 from services.console.dead_letters.search import Search, Selection, list_page
-from services.console.dead_letters.showing import to_edit_history
+from services.console.dead_letters.views import to_edit_history
 from shared.contracts import dead_letters as contract
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.json_types import Json
 from shared.service.routing import Vpd, handle
 

@@ -8,7 +8,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.notices.health import failing_channels
-from shared.attention.matters import Issue, IssueKind
+from shared.attention.issues import Issue, IssueKind
 from shared.config import TrustConfig
 from shared.service.component import IssueReader, Context
 

@@ -7,12 +7,12 @@ import msgspec
 import structlog
 
 from services.console import store
-from services.console.dead_letters.checking import RecordValidator
-from services.console.dead_letters.keeping import store_letters
+from services.console.dead_letters.validation import RecordValidator
+from services.console.dead_letters.intake import store_letters
 from shared import outcomes
 from shared.accounting import Fate, LineFate
 from shared.db.ledger import FileKey
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.message import Message, derived_id
 from shared.messaging.topology import OUTCOMES
 

@@ -9,18 +9,18 @@ from services.console import attention, handlers
 from services.console.api import make_router
 from services.console.audit_store import AuditStore
 from services.console.dead_letters.age import AgeMonitor
-from services.console.dead_letters.checking import RecordValidator
+from services.console.dead_letters.validation import RecordValidator
 from services.console.handlers import ConsoleHandlers
 from services.console.limits import DeadLetterLimits
 from services.console.needs import acknowledgements
 from services.console.needs.api import make_attention_router
-from services.console.notices import desk
+from services.console.notices import notifier
 from services.console.notices.api import make_notifications_router
-from services.console.notices.desk import Notifier
+from services.console.notices.notifier import Notifier
 from services.console.peers import create_peer_client
-from services.console.person_api import make_person_router
-from services.console.retelling_api import make_full_resync_router
-from services.console.runs import lost
+from services.console.subject_access_api import make_person_router
+from services.console.resync_api import make_full_resync_router
+from services.console.runs import lost_replays
 from services.console.runs.api import make_runs_router
 from services.console.runs.planning import BulkPlanner
 from services.console.runs.running import BulkRunner
@@ -63,12 +63,12 @@ def build(context: Context) -> Component:
         ),
         jobs=(
             BackgroundTask("replays", runner.run, prompt=True),
-            BackgroundTask(lost.JOB, lost.LostReplayResender(context.work, context.broker, vpds).run, seldom=True),
+            BackgroundTask(lost_replays.JOB, lost_replays.LostReplayResender(context.work, context.broker, vpds).run, seldom=True),
             BackgroundTask("dead-letter-age", watch.run, seldom=True),
             BackgroundTask("describe", console.backfill, seldom=True),
             BackgroundTask("carry-over", _repeat_until_done(context.broker.carry_over)),
             # An embedded bridge has no services to call over HTTP; see ``esrbridge.notifications``.
-            *([] if context.embedded else [BackgroundTask(desk.JOB, notices.start_due)]),
+            *([] if context.embedded else [BackgroundTask(notifier.JOB, notices.start_due)]),
         ),
         attention=check_issues,
         figures=acknowledgements.read_metrics,

@@ -10,8 +10,8 @@ from sqlalchemy import ARRAY, Column, Row, Text, TextClause, cast, func, insert,
 from sqlalchemy.dialects.postgresql import insert as upsert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.dead_letters.checking import RecordValidator
-from services.console.identity import SearchHashes, compute_search_hashes, generate_key
+from services.console.dead_letters.validation import RecordValidator
+from services.console.search_hashes import SearchHashes, compute_search_hashes, generate_key
 from services.console.schema import ACTIONS, EDITS, ITEMS, KEYS, LETTERS, METADATA, SCHEMA, STAFF
 from shared.accounting import LineFate
 from shared.db.bulk import build_bulk_insert

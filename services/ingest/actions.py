@@ -10,9 +10,9 @@ from services.ingest.checking import roster
 from services.ingest.domain import RELEASABLE_CODES
 from services.ingest.schema import ACTIONS, FILES
 from services.ingest.store import AnyRow, is_arrival, lock_trust
-from services.ingest.towards_esr.requests import FileActionError
+from services.ingest.towards_esr.full_file_requests import FileActionError
 from shared import events
-from shared.db.unit import UnitOfWork, UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.esr.faults import FileCode
 
 FileAction = Literal["release", "discard", "recheck"]

@@ -7,15 +7,15 @@ from typing import Annotated
 from fastapi import APIRouter, HTTPException, Path
 
 from services.ingest import listing as files_list
-from services.ingest.account import get_file_detail, get_line_outcome
+from services.ingest.file_status import get_file_detail, get_line_outcome
 from services.ingest.actions import FileAction, FileCommands
-from services.ingest.arrival import watch
+from services.ingest.arrival import calendar_monitor
 from services.ingest.checking import roster
-from services.ingest.towards_esr.requests import FullFileRequester, list_requests
+from services.ingest.towards_esr.full_file_requests import FullFileRequester, list_requests
 from shared.contracts import ingest as contract
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.json_types import Json
 from shared.service.routing import Vpd, handle
 
@@ -94,7 +94,7 @@ def _add_feed(router: APIRouter, reader: TrustReader, requests: FullFileRequeste
     async def list_alarms(vpd: Vpd) -> list[Json]:
         """List the alarms of the file calendar."""
         async with reader.trust(vpd) as connection:
-            return await watch.list_alarms(connection, vpd)
+            return await calendar_monitor.list_alarms(connection, vpd)
 
     @handle(router, contract.LIST_FULL_FILE_REQUESTS)
     async def list_full_file_requests(vpd: Vpd) -> list[Json]:

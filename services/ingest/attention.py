@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.ingest.domain import FEED_STREAM
 from services.ingest.schema import WITH_PARKED_COMPLETIONS
 from shared.accounting import Fate
-from shared.attention.matters import Issue, IssueKind
+from shared.attention.issues import Issue, IssueKind
 from shared.config import TrustConfig
 from shared.esr.faults import FileCode
 from shared.esr.specification.layout import SEQUENCE_SPAN

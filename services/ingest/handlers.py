@@ -14,7 +14,7 @@ from shared import events, outcomes
 from shared.accounting import Fate, Range
 from shared.codes import MessageCode
 from shared.db.ledger import FileKey
-from shared.db.unit import UnitOfWork, UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import RecordError
 from shared.messaging.message import Message
 

@@ -4,17 +4,20 @@ from typing import Final
 
 from fastapi import APIRouter
 
-from services.ingest import attention, figures, nightly
+from services.ingest import attention
+from services.ingest import metrics
+from services.ingest import scheduled_tasks
 from services.ingest.api import make_router
-from services.ingest.arrival import regain, reingest
+from services.ingest.arrival import archive_recovery
+from services.ingest.arrival import reingest
 from services.ingest.arrival.archive import Archive, ArchivePurger
-from services.ingest.arrival.collect import JOB, FileCollector
-from services.ingest.arrival.door import InboxScanner
+from services.ingest.arrival.collector import JOB, FileCollector
+from services.ingest.arrival.inbox_scanner import InboxScanner
 from services.ingest.arrival.feed_days_api import make_feed_days_router
-from services.ingest.arrival.handing_in import add_upload_route
-from services.ingest.arrival.regain import ArchiveRecovery
-from services.ingest.arrival.watch import CalendarMonitor
-from services.ingest.checking.judge import AdmissionController, build_policy
+from services.ingest.arrival.upload import add_upload_route
+from services.ingest.arrival.archive_recovery import ArchiveRecovery
+from services.ingest.arrival.calendar_monitor import CalendarMonitor
+from services.ingest.checking.admission import AdmissionController, build_policy
 from services.ingest.esr.files import EsrFileSource
 from services.ingest.handlers import QUEUE, FileAccountant
 from services.ingest.lms.api import add_completion_routes
@@ -22,23 +25,24 @@ from services.ingest.lms.files import LmsFileSource
 from services.ingest.lms.readers import FeedPoller
 from services.ingest.non_staff.api import add_non_staff_route
 from services.ingest.non_staff.files import NonStaffFileSource
-from services.ingest.person_file import PERSONAL_DATA
+from services.ingest.subject_access import PERSONAL_DATA
 from services.ingest.schema import METADATA
 from services.ingest.source import FileSource
-from services.ingest.splitting import lost_letters, stalled
-from services.ingest.splitting.files import FileSplitter
-from services.ingest.telling import PUBLISHERS
-from services.ingest.towards_esr.answers import ConfirmationWriter
-from services.ingest.towards_esr.requests import FullFileRequester
+from services.ingest.splitting import dead_letter_rebuilder
+from services.ingest.splitting import stalled
+from services.ingest.splitting.splitter import FileSplitter
+from services.ingest.republish import PUBLISHERS
+from services.ingest.towards_esr.confirmation_writer import ConfirmationWriter
+from services.ingest.towards_esr.full_file_requests import FullFileRequester
 from shared.lms.files.profile import completions_profile
 from shared.lms.registry import list_feeds
 from shared.messaging.consumer import Consumer
 from shared.nights import runner
 from shared.nights.runner import Scheduler
-from shared.person_file import add_export_route
-from shared.profiles import load_profiles
-from shared.retelling import retelling
-from shared.retelling.retelling import StateRepublisher
+from shared.subject_access import add_export_route
+from shared.trust_profiles import load_profiles
+from shared.retelling import republisher as retelling
+from shared.retelling.republisher import StateRepublisher
 from shared.service.component import Component, Context, BackgroundTask
 from shared.service.runtime import serve
 
@@ -81,7 +85,7 @@ def build(context: Context) -> Component:
     grace_seconds = 0.0 if context.embedded else DOWNSTREAM_GRACE_SECONDS  # an embedded run ends as soon as it is idle
     confirmation_writer = ConfirmationWriter(work, profiles, context.files, archive.path, grace_seconds)
     calendar_monitor = CalendarMonitor(work, trusts, lambda: scanner.ingested_count)
-    scheduler = Scheduler(work, trusts, nightly.build_tasks(calendar_monitor, ArchivePurger(work, trusts, archive)), METADATA)
+    scheduler = Scheduler(work, trusts, scheduled_tasks.build_tasks(calendar_monitor, ArchivePurger(work, trusts, archive)), METADATA)
 
     def build_router() -> APIRouter:
         router = make_router(context.reader, work, requests, archive.path)
@@ -97,8 +101,8 @@ def build(context: Context) -> Component:
         await splitter.start_over()
         return 0
 
-    rebuilder = lost_letters.DeadLetterRebuilder(work.ledger, sources, archive.path)
-    republisher = StateRepublisher(work, context.broker, trusts, PUBLISHERS | {lost_letters.PART: rebuilder}, METADATA)
+    rebuilder = dead_letter_rebuilder.DeadLetterRebuilder(work.ledger, sources, archive.path)
+    republisher = StateRepublisher(work, context.broker, trusts, PUBLISHERS | {dead_letter_rebuilder.PART: rebuilder}, METADATA)
     return Component(
         name=NAME,
         work=work,
@@ -108,7 +112,7 @@ def build(context: Context) -> Component:
             *(BackgroundTask(poller.name, poller.run, poller.get_waiting) for poller in pollers),
             BackgroundTask("door", reingester.precede(scanner.run)),
             BackgroundTask(reingest.JOB, reingester.run, lambda: reingester.waiting, seldom=True),
-            BackgroundTask(regain.JOB, recovery.run, lambda: recovery.waiting, seldom=True),
+            BackgroundTask(archive_recovery.JOB, recovery.run, lambda: recovery.waiting, seldom=True),
             BackgroundTask("judge", reingester.precede(admission.run), prompt=True),
             BackgroundTask("split", splitter.run, prompt=True),
             BackgroundTask(stalled.JOB, stalled.StalledFileMonitor(work, context.broker).run),
@@ -122,7 +126,7 @@ def build(context: Context) -> Component:
         retelling=republisher,
         on_demand=(BackgroundTask("start-over", start_over),),
         attention=attention.find_issues,
-        figures=figures.read_metrics,
+        figures=metrics.read_metrics,
         build_router=build_router,
         sender_routes=SENDER_ROUTES,
     )

@@ -7,11 +7,11 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts.desk import count_pending_decisions
-from services.outbound.gates import ACCOUNT_BARRIER
-from services.outbound.lms import standing
+from services.outbound.accounts.commands import count_pending_decisions
+from services.outbound.barriers import ACCOUNT_BARRIER
+from services.outbound.lms import connection_state
 from services.outbound.schema import COMPLETION_CASES, REFUSED_LEARNING
-from shared.attention.matters import Issue, IssueKind
+from shared.attention.issues import Issue, IssueKind
 from shared.config import TrustConfig
 from shared.errors import LmsBusyError
 from shared.esr.specification.layout import SEQUENCE_SPAN
@@ -25,7 +25,7 @@ FILE_ARRIVAL_WINDOW: Final = timedelta(hours=10)
 
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
     """Return the decisions waiting for an operator, and the records that an LMS has not accepted."""
-    sites = await standing.load(connection, [trust.vpd for trust in trusts])
+    sites = await connection_state.load(connection, [trust.vpd for trust in trusts])
     # A busy LMS is only slow. It is retried and needs no attention.
     unavailable = {vpd: site.circuit.code for vpd, site in sites.items() if site.circuit.code not in ("", LmsBusyError.code)}
     issues = [Issue(vpd, IssueKind.LMS_WAITS, 1, code) for vpd, code in unavailable.items()]

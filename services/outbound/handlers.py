@@ -3,12 +3,12 @@
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Final, TypeVar
 
-from services.outbound import desired
-from services.outbound.gates import BarrierOpener
-from services.outbound.towards_esr import notes
+from services.outbound import desired_state_store
+from services.outbound.barriers import BarrierOpener
+from services.outbound.towards_esr import event_store
 from shared import events
 from shared.config.accounts import AccountPolicy
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.message import Message
 
 QUEUE: Final = "outbound.events"
@@ -16,12 +16,12 @@ QUEUE: Final = "outbound.events"
 EventT = TypeVar("EventT", bound=events.Event)
 
 _SEPARATE_WRITERS: Final[tuple[tuple[Callable[..., Awaitable[None]], tuple[type[events.Event], ...]], ...]] = (
-    (notes.upsert_completions, notes.COMPLETION_EVENTS),
-    (notes.save_confirmations, (events.CompletionAnswer,)),
-    (notes.mark_overdue, (events.ConfirmationOverdue,)),
-    (notes.save_file_confirmations, (events.CompletionFileAnswered,)),
-    (desired.upsert_mirrors, (events.CompetenceMirrored,)),
-    (desired.redeliver_on_relink, (events.PersonEvent,)),
+    (event_store.upsert_completions, event_store.COMPLETION_EVENTS),
+    (event_store.save_confirmations, (events.CompletionAnswer,)),
+    (event_store.mark_overdue, (events.ConfirmationOverdue,)),
+    (event_store.save_file_confirmations, (events.CompletionFileAnswered,)),
+    (desired_state_store.upsert_mirrors, (events.CompetenceMirrored,)),
+    (desired_state_store.redeliver_on_relink, (events.PersonEvent,)),
 )
 """Writers that run first, each in its own transaction.
 
@@ -47,10 +47,10 @@ class OutboundHandlers:
                 async with self._work.engine.begin() as connection:
                     await write(connection, matching)
         async with self._work.engine.begin() as connection:
-            await desired.upsert_people(connection, _of_type(received, events.PersonEvent), self._policies)
-            await desired.upsert_hierarchies(connection, _of_type(received, events.HierarchyChanged))
-            await desired.upsert_achievements(connection, _of_type(received, events.AchievementEvent, events.CompetenceWithdrawn))
-            await notes.requeue_for_people(connection, _of_type(received, events.PersonEvent))
+            await desired_state_store.upsert_people(connection, _of_type(received, events.PersonEvent), self._policies)
+            await desired_state_store.upsert_hierarchies(connection, _of_type(received, events.HierarchyChanged))
+            await desired_state_store.upsert_achievements(connection, _of_type(received, events.AchievementEvent, events.CompetenceWithdrawn))
+            await event_store.requeue_for_people(connection, _of_type(received, events.PersonEvent))
             await self.barrier_opener.barrier.record_received(connection, messages, completed)
         if completed:
             await self.barrier_opener.open()

@@ -4,29 +4,33 @@ from functools import partial
 
 from fastapi import APIRouter
 
-from services.outbound import attention, gates, handlers, nightly, reconcile
+from services.outbound import attention
+from services.outbound import barriers
+from services.outbound import handlers
+from services.outbound import scheduled_tasks
+from services.outbound import reconcile
 from services.outbound.accounts.api import make_people_router
 from services.outbound.accounts.directory import Directory
 from services.outbound.api import make_router
-from services.outbound.delivery.files import JOB, FileDeliverer
+from services.outbound.delivery.deliverer import JOB, FileDeliverer
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.driver_store import DriverStore
-from services.outbound.lms.site import DriverFactory, create_drivers
-from services.outbound.person_file import PERSONAL_DATA
+from services.outbound.lms.drivers import DriverFactory, create_drivers
+from services.outbound.subject_access import PERSONAL_DATA
 from services.outbound.reconcile import Reconciler
 from services.outbound.schema import METADATA
 from services.outbound.towards_esr.completions import CompletionFileService
-from services.outbound.towards_esr.telling import PUBLISHERS
-from services.outbound.trust import TrustReconciler
+from services.outbound.towards_esr.republish import PUBLISHERS
+from services.outbound.trust_reconciler import TrustReconciler
 from shared.config import TrustConfig
 from shared.config.secret_file import create_secret_reader
 from shared.messaging.consumer import Consumer
 from shared.nights import runner
 from shared.nights.runner import Scheduler
-from shared.person_file import add_export_route
-from shared.profiles import load_profiles
-from shared.retelling import retelling
-from shared.retelling.retelling import StateRepublisher
+from shared.subject_access import add_export_route
+from shared.trust_profiles import load_profiles
+from shared.retelling import republisher as retelling
+from shared.retelling.republisher import StateRepublisher
 from shared.service.component import Component, Context, BackgroundTask
 from shared.service.runtime import serve
 
@@ -57,7 +61,7 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
     profiles = load_profiles(trusts)
     completions = CompletionFileService(context.work, trusts, profiles, context.files, context.clock)
     deliverer = FileDeliverer(context.work, context.config, context.files)
-    scheduler = Scheduler(context.work, trusts, [nightly.build_completion_task(completions, profiles)], METADATA)
+    scheduler = Scheduler(context.work, trusts, [scheduled_tasks.build_completion_task(completions, profiles)], METADATA)
 
     def build_router() -> APIRouter:
         router = APIRouter()
@@ -77,7 +81,7 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
             Consumer(context.broker, handlers.QUEUE, outbound.on_events, outbound.dead_letter_event, lanes=context.lanes),
         ),
         jobs=(
-            BackgroundTask(gates.JOB, outbound.barrier_opener.open, prompt=True),
+            BackgroundTask(barriers.JOB, outbound.barrier_opener.open, prompt=True),
             BackgroundTask(reconcile.JOB, reconciler.run, lambda: reconciler.waiting, prompt=True),
             BackgroundTask("completion-files", completions.deliver, lambda: completions.waiting),
             BackgroundTask(JOB, deliverer.run, lambda: deliverer.waiting),

@@ -10,12 +10,12 @@ from collections.abc import Collection, Mapping, Sequence
 from time import monotonic
 from typing import Final
 
-from services.outbound.accounts import due
-from services.outbound.lms import standing
-from services.outbound.lms.standing import LmsConnectionState
+from services.outbound.accounts import pending
+from services.outbound.lms import connection_state
+from services.outbound.lms.connection_state import LmsConnectionState
 from services.outbound.locks import TrustLocks
-from services.outbound.trust import TrustReconciler
-from shared.db.unit import UnitOfWorkFactory
+from services.outbound.trust_reconciler import TrustReconciler
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.service.loops import SHUTDOWN_GRACE_SECONDS
 
 JOB: Final = "reconcile"
@@ -89,15 +89,15 @@ class Reconciler:
         for trust in self.trusts.values():
             await trust.close_session()
         async with self._work.engine.begin() as connection:
-            await standing.renew_leases(connection, list(self.trusts), self._holder_id, 0)
+            await connection_state.renew_leases(connection, list(self.trusts), self._holder_id, 0)
 
     async def _start_tasks(self, *, exclude: Collection[str]) -> None:
         """Start tasks up to the concurrency limit, least recently started trusts first."""
         day, now = self._work.clock.today(), self._work.clock.now()
         queries = {vpd: reconciler.work_query(day) for vpd, reconciler in self.trusts.items()}
         async with self._work.reading() as connection:
-            states = await standing.load(connection, list(self.trusts))
-            due_now = await due.find_trusts_with_work(connection, queries, day, now)
+            states = await connection_state.load(connection, list(self.trusts))
+            due_now = await pending.find_trusts_with_work(connection, queries, day, now)
         self._states = states
         ready = [
             vpd
@@ -122,18 +122,18 @@ class Reconciler:
         self._next_renewal = monotonic() + self._claim_seconds / 3
         leased = [vpd for vpd in self.trusts if vpd not in exclude]
         async with self._work.engine.begin() as connection:
-            await standing.renew_leases(connection, leased, self._holder_id, self._claim_seconds)
+            await connection_state.renew_leases(connection, leased, self._holder_id, self._claim_seconds)
 
     async def _sync_trust(self, vpd: str, *, due: bool) -> int:
         async with self._locks.hold(vpd) as acquired:
             if not acquired:
                 return 0
             async with self._work.engine.begin() as connection:
-                state = await standing.acquire_lease(connection, vpd, self._holder_id, self._claim_seconds)
+                state = await connection_state.acquire_lease(connection, vpd, self._holder_id, self._claim_seconds)
             if state is None:
                 return 0
             done = await self.trusts[vpd].run(state, self._holder_id, due=due)
             async with self._work.engine.begin() as connection:
-                await standing.save(connection, vpd, state)
+                await connection_state.save(connection, vpd, state)
             self._states[vpd] = state
             return done

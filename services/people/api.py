@@ -3,7 +3,7 @@
 from fastapi import APIRouter, HTTPException
 
 from services.people import store, views
-from services.people.desk import PeopleCommands
+from services.people.commands import PeopleCommands
 from services.people.schema import SCHEMA
 from shared.contracts import people as contract
 from shared.contracts.base import Counts, Reason, RevealQuery

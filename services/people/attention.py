@@ -7,9 +7,9 @@ from typing import Final
 from sqlalchemy import select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.people.choices import parse_settings
+from services.people.restriction_store import parse_settings
 from services.people.schema import RESTRICTIONS
-from shared.attention.matters import Issue, IssueKind
+from shared.attention.issues import Issue, IssueKind
 from shared.config import TrustConfig
 
 

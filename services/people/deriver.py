@@ -10,7 +10,9 @@ from typing import Final
 
 import msgspec
 
-from services.people import choices, places, store
+from services.people import restriction_store
+from services.people import org_units
+from services.people import store
 from services.people.derivation.hierarchy import OrgUnitDetails, OrgUnit
 from services.people.derivation.restriction import Restriction
 from services.people.derivation.result import DerivedPerson, DerivationRules, referenced_org_units, with_cause
@@ -18,14 +20,14 @@ from services.people.derivation.transitions import event_for_change, with_revisi
 from services.people.domain import derive_person
 from services.people.duplicates import pairs
 from services.people.duplicates.rules import Identity, build_identity, choose_primary
-from services.people.duplicates.suspicion import detect_duplicates
-from services.people.places import StoredItem, OrgUnitKey
+from services.people.duplicates.detection import detect_duplicates
+from services.people.org_units import StoredItem, OrgUnitKey
 from services.people.store import StoredPerson, PersonKey, PersonRow
 from shared import events
 from shared.config import BridgeConfig
 from shared.config.people import PeopleSettings
 from shared.db.facts import FactStore
-from shared.db.unit import UnitOfWork, UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause, Person
 from shared.facts import Fact, Version
 
@@ -65,26 +67,26 @@ class PersonDeriver:
         people = 0
         for vpd in sorted(vpds):  # one at a time, because each blocks derivation for its trust
             async with self._work.engine.begin() as connection:
-                if await choices.set_publishes_ni_numbers(connection, vpd, enabled=self._needs_ni_numbers(vpd)):
+                if await restriction_store.set_publishes_ni_numbers(connection, vpd, enabled=self._needs_ni_numbers(vpd)):
                     people += await store.enqueue_trust(connection, vpd)
         return people
 
     async def lock_rules(self, uow: UnitOfWork, vpds: Iterable[str]) -> dict[str, DerivationRules]:
         """Return these trusts' rules, locked until the unit of work ends. Applies a first restriction if needed."""
         trusts = sorted(set(vpds))
-        stored = await choices.lock_shared(uow.connection, trusts)
+        stored = await restriction_store.lock_shared(uow.connection, trusts)
         missing = [vpd for vpd in trusts if vpd not in stored]
         for vpd in missing:
             configured = self.configured_settings(vpd)
             await self.apply_first(uow, vpd, configured)
         if missing:
-            stored |= await choices.lock_shared(uow.connection, missing)
+            stored |= await restriction_store.lock_shared(uow.connection, missing)
         return {vpd: self.build_rules(vpd, configured) for vpd, configured in stored.items()}
 
     async def apply_first(self, uow: UnitOfWork, vpd: str, configured: PeopleSettings) -> None:
         """Apply a trust's first restriction, unless it already has one."""
         at, ni = self._work.clock.now(), self._needs_ni_numbers(vpd)
-        await choices.apply_first(uow.connection, vpd, configured, *INITIAL_RESTRICTION_AUDIT, at, publish_ni_numbers=ni)
+        await restriction_store.apply_first(uow.connection, vpd, configured, *INITIAL_RESTRICTION_AUDIT, at, publish_ni_numbers=ni)
 
     async def update_people(self, uow: UnitOfWork, rules: Mapping[str, DerivationRules], causes: Mapping[PersonKey, Cause]) -> None:
         """Re-derive these people and publish the changes. ``rules`` must cover all their trusts."""
@@ -106,7 +108,7 @@ class PersonDeriver:
         """Derive people from their facts and org units, without storing or publishing anything."""
         unit_keys = {(vpd, *unit_key) for (vpd, _), person_facts in facts.items() for unit_key in referenced_org_units(person_facts)}
         by_trust: dict[str, dict[tuple[str, str], OrgUnit]] = {}
-        for (vpd, kind, key), org_unit in (await places.derive_org_units(uow.connection, unit_keys, day)).items():
+        for (vpd, kind, key), org_unit in (await org_units.derive_org_units(uow.connection, unit_keys, day)).items():
             by_trust.setdefault(vpd, {})[kind, key] = org_unit
         return {
             (vpd, person_id): derive_person(person_id, person_facts, day, by_trust.get(vpd, {}), rules[vpd])
@@ -117,8 +119,8 @@ class PersonDeriver:
         """Re-derive these org units, publish the changes and queue the people in them."""
         if not causes:
             return
-        stored = await places.lock_items(uow.connection, causes)
-        current = await places.derive_org_units(uow.connection, stored, self._work.clock.today())
+        stored = await org_units.lock_items(uow.connection, causes)
+        current = await org_units.derive_org_units(uow.connection, stored, self._work.clock.today())
         rows: list[tuple[OrgUnitKey, StoredItem, date | None]] = []
         changed: dict[OrgUnitKey, Cause] = {}
         for key, before in stored.items():
@@ -127,8 +129,8 @@ class PersonDeriver:
             rows.append((key, _publish_org_unit(uow, key, before, org_unit.item, cause), org_unit.due))
             if org_unit.item != before.item:
                 changed[key] = cause
-        await places.save_items(uow.connection, rows)
-        await places.enqueue_members(uow.connection, changed)
+        await org_units.save_items(uow.connection, rows)
+        await org_units.enqueue_members(uow.connection, changed)
 
     def _needs_ni_numbers(self, vpd: str) -> bool:
         """Whether the LMS needs NI numbers: to link accounts, or because the trust sends them to a profile field."""

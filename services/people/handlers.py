@@ -9,20 +9,21 @@ from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.people import places, store
+from services.people import org_units
+from services.people import store
 from services.people.deriver import NO_CAUSE, PersonDeriver
-from services.people.desk import PeopleCommands
+from services.people.commands import PeopleCommands
 from services.people.duplicates import references
-from services.people.places import OrgUnitKey
-from services.people.reading import parse_deletion, parse_fact
+from services.people.org_units import OrgUnitKey
+from services.people.record_parsing import parse_deletion, parse_fact
 from services.people.schema import ORG_UNIT_COLUMNS, SCHEMA
 from services.people.store import PersonKey
 from shared import records
 from shared.accounting import Fate
 from shared.config import BridgeConfig
 from shared.db.facts import FactStore
-from shared.db.news import select_changed_facts
-from shared.db.unit import UnitOfWork, UnitOfWorkFactory
+from shared.db.changed_facts import select_changed_facts
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause
 from shared.facts import Deletion, Fact
 from shared.messaging.message import Message
@@ -74,7 +75,7 @@ class PeopleHandlers:
             self._trusts_to_sync.clear()
         day = self._work.clock.today()
         async with self._work.reading() as connection:
-            items = await places.list_due_items(connection, day, REDERIVE_BATCH_SIZE, vpd)
+            items = await org_units.list_due_items(connection, day, REDERIVE_BATCH_SIZE, vpd)
             keys = await store.list_due(connection, day, REDERIVE_BATCH_SIZE, vpd)
             waiting = await store.list_queued(connection, REDERIVE_BATCH_SIZE, vpd)
         if items:

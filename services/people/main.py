@@ -3,17 +3,17 @@
 from services.people import attention, handlers
 from services.people.api import make_router
 from services.people.handlers import PeopleHandlers
-from services.people.person_file import PERSONAL_DATA
+from services.people.subject_access import PERSONAL_DATA
 from services.people.schema import METADATA
-from services.people.telling import PUBLISHERS
-from shared.bundles import known
+from services.people.republish import PUBLISHERS
+from shared.bundles import unchanged_filter
 from shared.messaging.consumer import Consumer
 from shared.nights import runner
-from shared.nights.duties import create_new_day_task
+from shared.nights.tasks import create_new_day_task
 from shared.nights.runner import Scheduler
-from shared.person_file import add_export_route
-from shared.retelling import retelling
-from shared.retelling.retelling import StateRepublisher
+from shared.subject_access import add_export_route
+from shared.retelling import republisher as retelling
+from shared.retelling.republisher import StateRepublisher
 from shared.service.component import Component, Context, BackgroundTask
 from shared.service.runtime import serve
 
@@ -23,7 +23,7 @@ NAME = "people"
 def build(context: Context) -> Component:
     """Build the service."""
     people = PeopleHandlers(context.work, context.config)
-    bundles = known.UnchangedRecordFilter(NAME, context.work)
+    bundles = unchanged_filter.UnchangedRecordFilter(NAME, context.work)
     scheduler = Scheduler(context.work, context.config.trusts, [create_new_day_task(people.tick, context.work.prune_counters)], METADATA)
     republisher = StateRepublisher(context.work, context.broker, context.config.trusts, PUBLISHERS, METADATA)
     return Component(
@@ -31,7 +31,7 @@ def build(context: Context) -> Component:
         work=context.work,
         consumers=(
             Consumer(context.broker, handlers.QUEUE, people.on_records, context.work.dead_letter, lanes=context.lanes),
-            Consumer(context.broker, handlers.BUNDLES_QUEUE, bundles.on_bundles, bundles.handle_failure, batch=known.BUNDLES_PER_BATCH),
+            Consumer(context.broker, handlers.BUNDLES_QUEUE, bundles.on_bundles, bundles.handle_failure, batch=unchanged_filter.BUNDLES_PER_BATCH),
         ),
         jobs=(
             BackgroundTask("tick", people.tick),

@@ -20,7 +20,7 @@ from shared.config.accounts import AccountPolicy
 from shared.config.compliance import ComplianceSettings
 from shared.config.console import ConsoleSettings
 from shared.config.lms import LmsSettings
-from shared.config.notices import NotificationChannel, TimeOfDay
+from shared.config.notifications import NotificationChannel, TimeOfDay
 from shared.config.people import PeopleSettings
 from shared.config.secret_file import Sender
 from shared.config_types.connections import Connection

@@ -6,7 +6,7 @@ from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
-from shared.config.notices import MailServer, NotificationChannel
+from shared.config.notifications import MailServer, NotificationChannel
 
 RoleName = Literal["viewer", "learning manager", "operator", "approver", "auditor"]
 

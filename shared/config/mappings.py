@@ -14,11 +14,11 @@ from pydantic import BaseModel, ConfigDict, Field, StringConstraints, Validation
 
 from shared.codes import Code
 from shared.config.bridge import Direction, Mapping, explain
-from shared.config.faults import convert_validation_error, describe_duplicate_key
+from shared.config.validation_errors import convert_validation_error, describe_duplicate_key
 from shared.config_types.days import Day
 from shared.cstf import SUBJECTS, parse_core_skill
 from shared.errors import DecisionError
-from shared.saved.written import InvalidYamlError, read_yaml
+from shared.saved.yaml_reader import InvalidYamlError, read_yaml
 
 TrainingSource = Literal["own", "brought_before_hire", "brought_after_hire"]
 """The origin of training: this trust, or another employer through Inter Authority Transfer."""

@@ -2,7 +2,7 @@
 
 from shared.config.bridge import BridgeConfig
 from shared.config_types.connections import Connection
-from shared.transport.rounds import PollTarget
+from shared.transport.poller import PollTarget
 
 
 def list_remote_connections(config: BridgeConfig) -> dict[PollTarget, Connection]:

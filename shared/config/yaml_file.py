@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
-from shared.config.faults import SettingsError
+from shared.config.validation_errors import SettingsError
 from shared.saved.text import NotTextError, read_text
-from shared.saved.written import InvalidYamlError, YamlDocument, read_yaml
+from shared.saved.yaml_reader import InvalidYamlError, YamlDocument, read_yaml
 
 
 class UnreadableSettingsError(Exception):

@@ -12,10 +12,10 @@ from sqlalchemy.engine import ExceptionContext
 from sqlalchemy.event import listen
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_engine
 
-from shared.db.address import parse_database_url
+from shared.db.url import parse_database_url
 from shared.db.rights.roles import DEFAULT_ROLES
 from shared.db.session import TypeCachingConnection
-from shared.transient import get_sqlstate
+from shared.transient_errors import get_sqlstate
 
 STATEMENT_TIMEOUT_SECONDS: Final = 60
 """A statement that takes longer is cancelled and retried, so nothing hangs."""

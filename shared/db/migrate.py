@@ -22,7 +22,7 @@ from shared.db.releases import MIGRATION_PACKAGES, SERVICES, SETTINGS
 from shared.db.rights import grants
 from shared.db.rights.roles import DEFAULT_ROLES, Roles, claim_roles
 from shared.errors import ConfigurationError, DatabaseBusyError
-from shared.transient import classify_error, get_sqlstate
+from shared.transient_errors import classify_error, get_sqlstate
 
 __all__ = ["build_alembic_config", "login", "migrate", "migrate_at", "run_environment"]
 

@@ -151,7 +151,7 @@ def retellings(metadata: MetaData) -> Table:
 
 
 def told(metadata: MetaData) -> Table:
-    """Sequence counters for the events derived from each file: see ``shared.db.numbered.told``."""
+    """Sequence counters for the events derived from each file: see ``shared.db.numbered.sequencer``."""
     return Table(
         "told",
         metadata,
@@ -169,7 +169,7 @@ def told(metadata: MetaData) -> Table:
 
 
 def gates(metadata: MetaData) -> Table:
-    """The newest file of each stream whose events have all been received: see ``shared.db.numbered.heard``."""
+    """The newest file of each stream whose events have all been received: see ``shared.db.numbered.barrier``."""
     return Table(
         "gates",
         metadata,

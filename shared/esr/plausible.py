@@ -4,7 +4,7 @@ from collections.abc import Iterator, MutableSequence, Sequence
 
 from shared.esr.faults import Fault, RecordCode
 from shared.esr.specification.layout import Column
-from shared.saved.addresses import is_email_address
+from shared.saved.email_addresses import is_email_address
 
 EARLIEST_BIRTH = "1900"
 

@@ -13,7 +13,7 @@ from shared.esr.lines import READ_BYTES, Content
 from shared.esr.profile import Profile
 from shared.esr.seeds import kind_of
 from shared.esr.specification.layout import FileName, Flow, Kind
-from shared.files import MOST_BYTES
+from shared.atomic_files import MOST_BYTES
 
 _COUNT = re.compile(r"[0-9]{1,9}")
 

@@ -14,7 +14,7 @@ from shared.errors import BridgeError, RecordError
 from shared.messaging.broker import Broker, Subscription
 from shared.messaging.message import Message, trace_id
 from shared.tracing.tracer import TRACER
-from shared.transient import get_error_code, is_transient
+from shared.transient_errors import get_error_code, is_transient
 
 BATCH: Final = 500
 BATCH_WAIT: Final = 0.01

@@ -15,7 +15,7 @@ from shared.errors import BrokerUnavailableError, TopologyError, UnroutableError
 from shared.messaging import rabbit_link
 from shared.messaging.message import Message
 from shared.messaging.rabbit_declare import declare
-from shared.messaging.rabbit_former import LegacyQueueMigrator
+from shared.messaging.rabbit_legacy_queues import LegacyQueueMigrator
 from shared.messaging.rabbit_link import ConnectionPool, broker_operation
 from shared.messaging.rabbit_publisher import Publisher
 from shared.messaging.rabbit_subscription import RabbitSubscription

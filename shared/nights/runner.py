@@ -17,14 +17,14 @@ from sqlalchemy import MetaData
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.config import TrustConfig
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
-from shared.nights.book import RunHistory
-from shared.nights.duties import ScheduledTask, StepRun
+from shared.nights.history import RunHistory
+from shared.nights.tasks import ScheduledTask, StepRun
 from shared.nights.planner import RunPlanner
 from shared.nights.schedule import Occurrence, Step, compute_due_at, is_late, compute_retry_delay
 from shared.nights.store import AnyRow, AttemptResult, StepKey
-from shared.transient import get_error_code, is_transient
+from shared.transient_errors import get_error_code, is_transient
 
 JOB: Final = "nights"
 

@@ -6,7 +6,7 @@ from shared.contracts import common
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
 from shared.json_types import Json
-from shared.retelling.retelling import StateRepublisher
+from shared.retelling.republisher import StateRepublisher
 from shared.service.routing import Vpd, handle
 
 

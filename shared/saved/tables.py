@@ -8,10 +8,10 @@ from io import SEEK_END
 from typing import BinaryIO, Final
 
 from shared.codes import LmsCode
-from shared.files import MOST_BYTES
+from shared.atomic_files import MOST_BYTES
 from shared.saved.code_pages import CODE_PAGE_NAMES, WINDOWS
 from shared.saved.headings import HeadingMatch, Headings, column_letters
-from shared.saved.recoded import as_utf_8
+from shared.saved.utf16 import as_utf_8
 from shared.saved.rows import TextFormat, Row, UnreadableFileError, detect_code_page, read_rows
 from shared.saved.workbooks import Sheet, is_workbook, read_sheets
 

@@ -16,7 +16,7 @@ from fastapi import HTTPException, Request
 from shared.audit import AuditEntry, Outcome
 from shared.contracts.base import RequestModel
 from shared.contracts.operation import Audit
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.service.component import Component
 from shared.service.credentials import WHO_HEADER, get_credential
 from shared.service.request_context import REQUEST_HEADER, get_request, use_request

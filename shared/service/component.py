@@ -12,17 +12,17 @@ from fastapi import APIRouter
 from sqlalchemy.ext.asyncio import AsyncConnection
 from starlette.types import ASGIApp
 
-from shared.attention.matters import Issue
+from shared.attention.issues import Issue
 from shared.audit import AuditEntry
 from shared.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
 from shared.db.engine import TrustReader
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.broker import Broker
 from shared.messaging.consumer import Consumer
 from shared.metrics.snapshot import GaugeReading
 from shared.nights.runner import Scheduler
-from shared.retelling.retelling import StateRepublisher
+from shared.retelling.republisher import StateRepublisher
 
 
 async def _release_nothing() -> None:

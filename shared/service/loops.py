@@ -12,7 +12,7 @@ import structlog
 
 from shared.messaging.consumer import Progress
 from shared.service.component import Component, BackgroundTask
-from shared.transient import get_error_code, is_transient, safe_log_message
+from shared.transient_errors import get_error_code, is_transient, safe_log_message
 
 SHUTDOWN_GRACE_SECONDS: Final = 5.0
 """How long in-flight work may continue at shutdown. Interrupted work has to be repeated."""

@@ -15,22 +15,22 @@ from sqlalchemy.exc import TimeoutError as PoolTimeoutError
 
 from shared.config import BridgeConfig
 from shared.db.engine import TrustReader, make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import ConfigurationError, DatabaseRefusedError, StorageUnavailableError, TransientError
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.network.tls import describe_failure, find_verification_error
-from shared.service.at_work import ServiceReloader
+from shared.service.reloader import ServiceReloader
 from shared.service.component import Build, Component, Context
 from shared.service.loops import ServiceLoops
 from shared.service.public_port import PublicPortMiddleware, create_public_filter
 from shared.service.server import bind_ports
 from shared.service.web import WakeTasksMiddleware, create_http_app
 from shared.settings.environment import Settings, load_settings
-from shared.settings.first import require_usable_config
-from shared.settings.follower import FileConfigSource, StaticConfigSource
-from shared.telemetry import configure_logging
+from shared.settings.startup_check import require_usable_config
+from shared.settings.config_source import FileConfigSource, StaticConfigSource
+from shared.structured_logging import configure_logging
 from shared.tracing.tracer import TRACER
-from shared.transient import get_error_code, is_transient, classify_error, get_sqlstate
+from shared.transient_errors import get_error_code, is_transient, classify_error, get_sqlstate
 
 STARTUP_TIMEOUT_SECONDS: Final = 120
 """How long a service waits at start-up for its database and broker before exiting to be restarted."""

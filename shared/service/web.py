@@ -21,8 +21,8 @@ from shared.service.authentication import create_token_guard
 from shared.service.component import Component, Context
 from shared.service.loops import ServiceLoops
 from shared.service.routing import handle
-from shared.settings.follower import ConfigSource
-from shared.transient import get_error_code
+from shared.settings.config_source import ConfigSource
+from shared.transient_errors import get_error_code
 
 
 class WakeTasksMiddleware:

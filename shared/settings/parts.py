@@ -8,13 +8,13 @@ from typing import Final
 
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
-from shared.config.faults import SettingsError
-from shared.config.reading import LoadedSettings, TrustSection
+from shared.config.validation_errors import SettingsError
+from shared.config.loading import LoadedSettings, TrustSection
 from shared.errors import ConfigurationError
 from shared.esr.contract import check_vpd
 from shared.esr.profile import load_profile
 from shared.json_types import Json
-from shared.kept_text import FileSnapshot, read_snapshot_or_file
+from shared.file_snapshot import FileSnapshot, read_snapshot_or_file
 from shared.lms.files.profile import completions_profile
 from shared.saved.text import NotTextError
 

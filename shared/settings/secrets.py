@@ -6,7 +6,7 @@ from functools import partial
 from pathlib import Path
 
 from shared.config import BridgeConfig, TrustConfig
-from shared.config.reading import TrustSection
+from shared.config.loading import TrustSection
 from shared.config.secret_file import Sender, read_sender_tokens
 from shared.config_types.connections import Connection
 from shared.errors import ConfigurationError

@@ -9,8 +9,8 @@ from typing import TypeVar
 
 from shared.config_types.connections import Connection
 from shared.errors import TransportFolderError, TransportUnavailableError
-from shared.files import create_private_file
-from shared.transport.aside import BlockingCallRunner
+from shared.atomic_files import create_private_file
+from shared.transport.blocking_calls import BlockingCallRunner
 from shared.transport.local import open_local_file, read_block, sync_folder
 from shared.transport.names import decode_name
 from shared.transport.port import BLOCK_BYTES, MAX_LISTING_ENTRIES, Entry, Session, Sink, NameFilter

@@ -19,7 +19,7 @@ from shared.errors import (
 )
 from shared.network.tls import create_ssl_context, describe_failure
 from shared.saved.secrets import read_secret
-from shared.transport.aside import BlockingCallRunner
+from shared.transport.blocking_calls import BlockingCallRunner
 from shared.transport.ftp_client import DataSocket, FtpClient, to_wire
 from shared.transport.local import open_local_file, read_block
 from shared.transport.port import BLOCK_BYTES, Entry, Session, Sink, NameFilter

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 from shared.errors import StorageUnavailableError, TransportUnavailableError
-from shared.files import create_private_file
+from shared.atomic_files import create_private_file
 from shared.transport.port import BLOCK_BYTES
 
 _PARTIAL_PREFIX: Final = ".collecting."

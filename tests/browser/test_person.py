@@ -6,7 +6,7 @@ from typing import Any
 
 from playwright.sync_api import Browser, expect
 
-from services.console.person_file import SERVICES
+from services.console.subject_access import SERVICES
 from tests.browser.conftest import Served
 from tests.browser.looking import looking, sign_in
 from tests.browser.test_journeys import press, type_in

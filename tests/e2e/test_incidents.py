@@ -15,7 +15,7 @@ import pytest
 from esrbridge.once import log_file
 from services.console import store as console
 from services.console.dead_letters.actions import DeadLetterCommands
-from services.ingest.splitting import files as splitter
+from services.ingest.splitting import splitter
 from shared.accounting import Fate
 from shared.errors import ConfigurationError, FileRefusedError
 from shared.esr.writer import write_records
@@ -207,7 +207,7 @@ async def test_incident_9_a_file_that_breaks_its_contract_does_not_leave(
         return written
 
     with monkeypatch.context() as patch:
-        patch.setattr("services.ingest.towards_esr.answers.write_records", forgetful)
+        patch.setattr("services.ingest.towards_esr.confirmation_writer.write_records", forgetful)
         put(staffed, DAY + timedelta(days=1), 2, [2001])
         with pytest.raises(FileRefusedError, match="F005"):
             await staffed.night()

@@ -9,7 +9,7 @@ import pytest
 from cryptography import x509
 
 from esrbridge.targets.target import Target
-from services.outbound.lms.site import create_drivers
+from services.outbound.lms.drivers import create_drivers
 from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.contracts.common import LIST_ALL_ISSUES

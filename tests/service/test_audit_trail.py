@@ -13,7 +13,7 @@ from esrbridge.console import create_console_app
 from esrbridge.embedded import open_bridge
 from esrbridge.local_client import create_local_client
 from services.console import store
-from services.console.identity import hash_staff_number
+from services.console.search_hashes import hash_staff_number
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.rights import Caller
 from services.console.web.access.sessions import SessionStore

@@ -18,7 +18,7 @@ from services.people.handlers import PeopleHandlers
 from shared.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.consumer import Consumer
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message

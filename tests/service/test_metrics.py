@@ -15,7 +15,7 @@ from sqlalchemy import text
 from esrbridge.embedded import as_role
 from shared.db.engine import make_engine
 from shared.db.releases import SERVICES
-from shared.service import measuring
+from shared.service import metrics_collector
 from tests.integration.faulty_network import Network
 from tests.service.conftest import Serve
 from tests.service.harness import TRUSTS, Running
@@ -53,7 +53,7 @@ async def wait_for_metric(service: Running, name: str, labels: dict[str, str], v
 
 @pytest.fixture(autouse=True)
 def often(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(measuring, "COLLECT_INTERVAL_SECONDS", 0.05)
+    monkeypatch.setattr(metrics_collector, "COLLECT_INTERVAL_SECONDS", 0.05)
 
 
 async def test_services_export_every_metric_that_alerts_and_dashboards_look_at(serve: Serve) -> None:

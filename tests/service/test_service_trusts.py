@@ -14,7 +14,7 @@ from esrbridge.embedded import as_role
 from services.competency import store as competency
 from services.confirmations import store as confirmations
 from services.console import store as console
-from services.console.dead_letters import keeping
+from services.console.dead_letters import intake
 from services.ingest import schema as ingest
 from services.outbound import schema as outbound
 from services.people import store as people
@@ -348,7 +348,7 @@ def letter(vpd: str, number: str, **more: Any) -> Message:
 
 async def keep(rows: Open, *letters: Message) -> None:
     async with rows("console") as connection:
-        await keeping.store_letters(connection, letters, NOON)
+        await intake.store_letters(connection, letters, NOON)
 
 
 WHY = {"who": "an operator", "why": "a test"}

@@ -11,8 +11,8 @@ from sqlalchemy import text
 from esrbridge.local.processes import free_ports
 from services.console.peers import SERVICES as PEERS
 from shared.db.engine import make_engine
-from shared.db.forgetting import purge_trust
-from shared.service import measuring
+from shared.db.purge_trust import purge_trust
+from shared.service import metrics_collector
 from shared.settings import syncing
 from tests.service.harness import Running, running
 from tests.support.waiting import eventually
@@ -107,7 +107,7 @@ async def test_a_change_is_not_reverted_by_a_replica_whose_files_lag(replica, ad
 async def test_a_removed_trust_needs_attention_until_it_returns_or_is_acknowledged_or_purged(
     replica, admin, tmp_path, monkeypatch
 ) -> None:
-    monkeypatch.setattr(measuring, "COLLECT_INTERVAL_SECONDS", 0.1)
+    monkeypatch.setattr(metrics_collector, "COLLECT_INTERVAL_SECONDS", 0.1)
     async with replica("console", "only", north=NORTH, south=SOUTH) as console:
 
         async def put_back() -> None:

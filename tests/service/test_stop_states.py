@@ -10,14 +10,14 @@ import pytest
 from sqlalchemy import insert
 
 from esrbridge.embedded import as_role
-from esrbridge.reports.needs import read_issues
+from esrbridge.reports.issues import read_issues
 from services.competency.meaning.decision import Verdict
-from services.competency.uploads.round import NOT_SHOWN_WARNING
+from services.competency.uploads.verifier import NOT_SHOWN_WARNING
 from services.console.needs.acknowledgements import acknowledge
-from services.outbound.towards_esr.desk import list_open_cases
-from services.outbound.towards_esr.terms import CompletionState
+from services.outbound.towards_esr.commands import list_open_cases
+from services.outbound.towards_esr.decision_types import CompletionState
 from shared.accounting import GROUPS
-from shared.attention.matters import IssueKind
+from shared.attention.issues import IssueKind
 from shared.choices import FileStatus, DeadLetterState
 from shared.config import TrustConfig
 from shared.db.engine import TrustReader, make_engine

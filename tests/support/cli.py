@@ -7,7 +7,7 @@ import sys
 from typer.testing import CliRunner
 
 from esrbridge.cli import app
-from services.console.dead_letters.checking import clear_profile_cache
+from services.console.dead_letters.validation import clear_profile_cache
 
 
 def run_cli(*arguments, code=0, env=None):

@@ -18,8 +18,8 @@ from bench.national.servers.world import AWAY, TOKEN, Servers, World, world
 from bench.national.stages.whole import PATIENCE, VPD
 from services.ingest.esr.files import EsrFileSource
 from services.ingest.source import FileOffset
-from services.ingest.splitting.steps import ChunkReader
-from services.ingest.splitting.turns import SplitLease
+from services.ingest.splitting.chunks import ChunkReader
+from services.ingest.splitting.leases import SplitLease
 from shared.contracts.dead_letter_runs import PLAN_RUN, START_RUN
 from shared.contracts.dead_letters import LetterFilter
 from shared.esr.profile import load_profile

@@ -6,7 +6,7 @@ Run by the benchmark in place of ``esrbridge serve ingest``; otherwise the same 
 from typing import Final
 
 from services.ingest import main
-from services.ingest.splitting import files as splitter
+from services.ingest.splitting import splitter
 from shared.service.runtime import serve
 
 FOREVER: Final = 100_000_000

@@ -11,9 +11,9 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from sandbox.totara import state
-from sandbox.totara.certifications import file as files
+from sandbox.totara.certifications import upload_file as files
 from sandbox.totara.certifications import state as certs
-from sandbox.totara.certifications.file import UploadSettings
+from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.certifications.rules import UnusableSettingsError, calculate_renewal
 from sandbox.totara.certifications.state import CertificationRecord
 

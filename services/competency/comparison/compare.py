@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Final, Literal
 
-from services.competency.meaning.learning import Element
+from services.competency.meaning.training_records import Element
 
 Kind = Literal["missing", "other_day", "other_expiry"]
 

@@ -6,9 +6,9 @@ from typing import Annotated, Final
 from fastapi import APIRouter, Header, HTTPException
 from fastapi.responses import Response
 
-from services.competency.compliance import figures
-from services.competency.compliance.figures import ComplianceScope
-from services.competency.compliance.sheets import MEDIA_TYPES, Format, export_report
+from services.competency.compliance import reports
+from services.competency.compliance.reports import ComplianceScope
+from services.competency.compliance.export import MEDIA_TYPES, Format, export_report
 from services.competency.compliance.trend import compute_trend
 from shared.choices import MAX_COMPLIANCE_ROWS
 from shared.clock import Clock
@@ -38,7 +38,7 @@ def add_compliance_routes(router: APIRouter, reader: TrustReader, config: Bridge
         """Count the requirements that are met, expire soon, have expired or were never met, in total and by group."""
         filters, file_format = to_filter(query), query.format or _choose_format(accept)
         async with reader.trust(vpd) as connection:
-            report = await figures.compute_statistics(connection, vpd, _settings(config, vpd), filters, query.by)
+            report = await reports.compute_statistics(connection, vpd, _settings(config, vpd), filters, query.by)
         return await _render(report, file_format, f"compliance-{vpd}-{query.by}-{filters.day}")
 
     @handle(router, contract.GET_TREND)
@@ -53,7 +53,7 @@ def add_compliance_routes(router: APIRouter, reader: TrustReader, config: Bridge
         filters, file_format = to_filter(query), query.format or _choose_format(accept)
         limit = query.limit or (DEFAULT_JSON_ROWS if file_format == "json" else MAX_COMPLIANCE_ROWS)
         async with reader.trust(vpd) as connection:
-            report = await figures.list_people(
+            report = await reports.list_people(
                 connection, vpd, _settings(config, vpd), filters, query.status, reveal=query.reveal, limit=limit
             )
         return await _render(report, file_format, f"compliance-{vpd}-{query.status}-{filters.day}")

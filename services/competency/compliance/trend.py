@@ -10,7 +10,7 @@ from typing import Any, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.compliance.figures import FILTER_SQL, REQUIREMENTS_SQL, ComplianceScope, prepare_query
+from services.competency.compliance.reports import FILTER_SQL, REQUIREMENTS_SQL, ComplianceScope, prepare_query
 from services.competency.renewal.periods import Period, PeriodUnit
 from shared.config.compliance import ComplianceSettings
 

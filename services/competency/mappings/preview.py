@@ -11,7 +11,7 @@ from services.competency.meaning.catalogue import competence_names
 from services.competency.store import PersonKey
 from shared.config.mappings import MappingSet, MappingRow
 from shared.db.facts import FactStore
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 
 PEOPLE_PER_PAGE: Final = 500
 """People whose facts are in memory at once."""

@@ -7,7 +7,7 @@ from typing import Any
 import msgspec
 
 from services.competency.compliance.targets import Target
-from services.competency.mappings.fitting import CertificationMatcher, CertificationOption
+from services.competency.mappings.name_matching import CertificationMatcher, CertificationOption
 from services.competency.meaning.catalogue import Catalogue, Definition
 
 

@@ -6,9 +6,9 @@ from typing import Final
 
 import msgspec
 
-from services.competency.renewal.esr import ExpiryRules, DayRule, Expiry, expiry_from_esr, expiry_from_lms, expiry_from_local_period
+from services.competency.renewal.esr_expiry import ExpiryRules, DayRule, Expiry, expiry_from_esr, expiry_from_lms, expiry_from_local_period
 from services.competency.renewal.periods import MonthRule, Period
-from services.competency.renewal.totara import RenewalRules
+from services.competency.renewal.totara_expiry import RenewalRules
 from shared import config
 from shared.config.mappings import Acceptance, MappingSet, MappingRow, mappings_from_config
 from shared.cstf import CoreSkill, parse_core_skill

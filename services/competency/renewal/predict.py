@@ -10,7 +10,7 @@ from datetime import datetime
 from enum import IntEnum, StrEnum
 
 from services.competency.renewal.periods import to_utc
-from services.competency.renewal.totara import CertificationDates, RenewalMethod, RenewalRules, dates_for_history, dates_for_learner, dates_for_upload
+from services.competency.renewal.totara_expiry import CertificationDates, RenewalMethod, RenewalRules, dates_for_history, dates_for_learner, dates_for_upload
 
 
 class TotaraStatus(StrEnum):

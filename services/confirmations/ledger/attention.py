@@ -8,9 +8,9 @@ from sqlalchemy import func, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations import store
-from services.confirmations.ledger import figures
+from services.confirmations.ledger import stats
 from services.confirmations.schema import FINDINGS
-from shared.attention.matters import Issue, IssueKind
+from shared.attention.issues import Issue, IssueKind
 from shared.config import TrustConfig
 
 _ZERO_COUNTS: Final = {"overdue": 0, "unmatched": 0}
@@ -20,7 +20,7 @@ _LATEST: Final = select(func.max(FINDINGS.c.found_at)).where(FINDINGS.c.stands)
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Issue]:
     """Return the numbers of overdue and unmatched confirmations as issues."""
     issues = []
-    active_vpds = await figures.active_trusts(connection, [trust.vpd for trust in trusts])
+    active_vpds = await stats.active_trusts(connection, [trust.vpd for trust in trusts])
     for trust in trusts:
         counts = await store.attention_counts(connection, trust.vpd) if trust.vpd in active_vpds else _ZERO_COUNTS
         issues.append(Issue(trust.vpd, IssueKind.ANSWERS_OVERDUE, counts["overdue"]))

@@ -9,10 +9,10 @@ from sqlalchemy import Row, literal, select, text, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations.deadlines import due_at
-from services.confirmations.ledger.standing import describe_status
+from services.confirmations.ledger.completion_status import describe_status
 from services.confirmations.schema import COMPLETIONS, DIFFERENCES, ITEMS
 from services.confirmations.store import item_json
-from shared.answers.words import describe_code
+from shared.answers.descriptions import describe_code
 from shared.choices import MAX_COMPLETION_HISTORIES
 from shared.config import CompletionPolicy, FileCalendar, TrustConfig
 

@@ -12,9 +12,9 @@ import msgspec
 
 from services.console import audit, store
 from services.console.audit import DeadLetterAction
-from services.console.dead_letters.checking import RecordFinding, RecordValidator, get_advice, list_new_findings
+from services.console.dead_letters.validation import RecordFinding, RecordValidator, get_advice, list_new_findings
 from services.console.dead_letters.search import Selection, hash_search, build_query
-from services.console.dead_letters.showing import to_detail, to_summary
+from services.console.dead_letters.views import to_detail, to_summary
 from services.console.domain import (
     DeadLetterError,
     DeadLetter,
@@ -23,10 +23,10 @@ from services.console.domain import (
     check_replay,
     check_undo,
 )
-from services.console.identity import compute_search_hashes
+from services.console.search_hashes import compute_search_hashes
 from services.console.schema import LETTERS
 from shared import records
-from shared.db.unit import UnitOfWork, UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.messaging.message import Message
 
 __all__ = ["DeadLetterCommands", "to_detail", "to_summary"]

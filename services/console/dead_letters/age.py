@@ -10,7 +10,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.limits import DeadLetterLimits
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 
 log = structlog.get_logger(__name__)
 

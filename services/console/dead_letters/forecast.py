@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, Literal
 
-from services.console.dead_letters.checking import RecordFinding
+from services.console.dead_letters.validation import RecordFinding
 from shared.accounting import Fate
 from shared.choices import DeadLetterState
 from shared.codes import LmsCode

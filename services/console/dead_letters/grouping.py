@@ -6,7 +6,7 @@ from typing import Any, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.dead_letters.checking import get_advice, get_meaning
+from services.console.dead_letters.validation import get_advice, get_meaning
 from shared.choices import DeadLetterState
 
 MAX_COUNTED: Final = 20_000

@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
 from services.console.domain import STATES, DeadLetterError
-from services.console.identity import hash_staff_number
+from services.console.search_hashes import hash_staff_number
 from services.console.schema import LETTERS, STAFF
 from shared.choices import DeadLetterState
 

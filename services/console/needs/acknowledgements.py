@@ -14,7 +14,7 @@ from sqlalchemy.dialects import postgresql
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import ACKNOWLEDGEMENTS, AUDIT_EVENTS
-from shared.attention.matters import IssueCause, Issue, IssueKind, merge_issues
+from shared.attention.issues import IssueCause, Issue, IssueKind, merge_issues
 from shared.config import TrustConfig
 from shared.errors import DecisionError
 from shared.metrics.snapshot import ACKNOWLEDGED, GaugeReading

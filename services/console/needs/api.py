@@ -6,7 +6,7 @@ from fastapi import APIRouter, Depends, HTTPException
 
 from services.console.api import reject_nul_characters
 from services.console.needs import acknowledgements
-from services.console.needs.asking import AttentionReport, collect_issues
+from services.console.needs.collection import AttentionReport, collect_issues
 from shared.contracts import console as contract
 from shared.network.service_client import ServiceClient
 from shared.service.component import IssueReader, Context

@@ -3,7 +3,7 @@
 from fastapi import APIRouter, Depends
 
 from services.console.api import reject_nul_characters
-from services.console.notices.desk import Notifier
+from services.console.notices.notifier import Notifier
 from services.console.notices.recipients import HOSTING
 from shared.contracts import console as contract
 from shared.contracts.base import Reason

@@ -10,7 +10,7 @@ from services.console.notices.channels.chat import load_chat_services
 from services.console.notices.channels.webhook import check_url, read_signing_key
 from services.console.notices.sending import NO_MAIL_SERVER
 from shared.config.console import ConsoleSettings
-from shared.config.notices import MailServer, NotificationChannel
+from shared.config.notifications import MailServer, NotificationChannel
 from shared.errors import ConfigurationError
 from shared.saved.secrets import read_secret
 

@@ -13,11 +13,11 @@ from services.console.notices import health, queue
 from services.console.notices.queue import ChannelId
 from services.console.notices.recipients import HOSTING, Channel, list_channels
 from services.console.notices.sending import Results, ChannelSender
-from services.console.notices.words import NotificationText
+from services.console.notices.messages import NotificationText
 from shared.backoff import compute_backoff
 from shared.config import BridgeConfig
-from shared.db.unit import UnitOfWorkFactory
-from shared.transient import get_error_code, is_transient
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.transient_errors import get_error_code, is_transient
 
 FIRST_BACKOFF_SECONDS: Final = 60
 MAX_BACKOFF_SECONDS: Final = 3600

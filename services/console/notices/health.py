@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console.notices.channels.failures import DeliveryFailure
 from services.console.notices.recipients import HOSTING, Channel, list_trust_channels
 from services.console.schema import FAILING_RECIPIENTS as FAILING
-from shared.attention.matters import Issue, IssueKind
+from shared.attention.issues import Issue, IssueKind
 from shared.config import TrustConfig
 
 

@@ -7,7 +7,7 @@ from typing import Final
 
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import EVERY_TRUST, ConsoleSettings
-from shared.config.notices import NotificationChannel
+from shared.config.notifications import NotificationChannel
 
 HOSTING: Final = EVERY_TRUST
 """Stands for the VPD in rows and issues of the hosting team's channels."""

@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from typing import Final, Literal
 
-from shared.attention.matters import IssueCause, Issue, IssueKind
+from shared.attention.issues import IssueCause, Issue, IssueKind
 from shared.clock import LONDON
-from shared.config.notices import NotificationChannel
+from shared.config.notifications import NotificationChannel
 
 NotificationKind = Literal["alert", "over", "summary"]
 

@@ -9,7 +9,7 @@ from services.console.notices.channels.mail import Mailer
 from services.console.notices.channels.threads import run_in_own_thread
 from services.console.notices.channels.webhook import post_webhook
 from services.console.notices.recipients import Channel
-from services.console.notices.words import NotificationText
+from services.console.notices.messages import NotificationText
 from shared.config.console import ConsoleSettings
 from shared.errors import ConfigurationError
 

@@ -9,9 +9,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.notices.recipients import HOSTING, Channel
 from services.console.notices.rules import DueNotifications, TrackedIssue
-from services.console.notices.words import NotificationText
+from services.console.notices.messages import NotificationText
 from services.console.schema import ISSUES, NOTICES, NOTIFIED
-from shared.attention.matters import IssueCause, Issue, IssueKind
+from shared.attention.issues import IssueCause, Issue, IssueKind
 from shared.db import locks
 
 RETENTION: Final = timedelta(days=30)

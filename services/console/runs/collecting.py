@@ -10,7 +10,7 @@ from sqlalchemy import select, text, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
-from services.console.dead_letters.checking import RecordValidator
+from services.console.dead_letters.validation import RecordValidator
 from services.console.dead_letters.forecast import Forecast, LetterFacts, forecast_replay, forecast_discard
 from services.console.dead_letters.search import Search, list_matching, get_sort_columns
 from services.console.schema import LETTERS, LINE_FATES

@@ -10,7 +10,7 @@ from services.console import store
 from services.console.domain import DeadLetterError, BulkOperation
 from services.console.schema import ITEMS, OPERATIONS
 from shared.db.conditions import one_of
-from shared.db.unit import UnitOfWork
+from shared.db.unit_of_work import UnitOfWork
 
 FIRST_COUNT_LIMIT: Final = 20_000
 """The count of a state stops here, unless another state reaches the limit too."""

@@ -12,7 +12,7 @@ from sqlalchemy import insert, select, update
 
 from services.console import audit, store
 from services.console.audit import DeadLetterAction
-from services.console.dead_letters.checking import RecordValidator
+from services.console.dead_letters.validation import RecordValidator
 from services.console.dead_letters.search import Selection, hash_search
 from services.console.domain import (
     DeadLetterError,
@@ -29,7 +29,7 @@ from services.console.limits import DeadLetterLimits
 from services.console.runs.collecting import NO_SEARCH, CHUNK_SIZE, PlanCollector
 from services.console.runs.operations import count_items, match_positions, match_items, lock_operation, build_update, to_domain, get_operation
 from services.console.schema import ITEMS, OPERATIONS
-from shared.db.unit import UnitOfWork, UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 
 
 @dataclass(frozen=True, slots=True)

@@ -22,7 +22,7 @@ from services.console.domain import next_stage, should_halt
 from services.console.runs.operations import match_positions, match_items, build_update
 from services.console.runs.planning import BulkPlanner
 from services.console.schema import ITEMS, LETTERS, OPERATIONS
-from shared.db.unit import UnitOfWork, UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 
 CHUNK_SIZE: Final = 2_000
 """Maximum dead letters discarded or sent in one transaction."""

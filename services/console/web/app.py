@@ -15,31 +15,29 @@ from starlette.staticfiles import StaticFiles
 
 from services.console.web.access.oidc import IdentityProvider
 from services.console.web.headers import SecurityHeaders
-from services.console.web.pages import (
-    audit,
-    duplicates,
-    files,
-    full_file,
-    guards,
-    hand_in,
-    letters,
-    lms,
-    matches,
-    person,
-    retelling,
-    runs,
-    settings,
-    sign_in,
-)
-from services.console.web.pages.completions import nights as completions
+from services.console.web.pages import audit
+from services.console.web.pages import duplicates
+from services.console.web.pages import files
+from services.console.web.pages import full_file
+from services.console.web.pages import guards
+from services.console.web.pages import upload
+from services.console.web.pages import dead_letter_pages
+from services.console.web.pages import lms
+from services.console.web.pages import matches
+from services.console.web.pages import person
+from services.console.web.pages import resync
+from services.console.web.pages import runs
+from services.console.web.pages import settings
+from services.console.web.pages import sign_in
+from services.console.web.pages.completions import overview as completions
 from services.console.web.pages.compliance import board as compliance
 from services.console.web.pages.mappings import versions as mappings
 from services.console.web.pages.overview import acknowledge, tonight
-from services.console.web.site import WEB_DIR, Page, ConsoleContext, PageRequest, endpoint, error_page
+from services.console.web.context import WEB_DIR, Page, ConsoleContext, PageRequest, endpoint, error_page
 from shared.config import BridgeConfig
 from shared.errors import ConfigurationError, TransientError
 from shared.saved.secrets import read_secret
-from shared.transient import get_error_code, is_transient, get_sqlstate
+from shared.transient_errors import get_error_code, is_transient, get_sqlstate
 
 log = structlog.get_logger(__name__)
 
@@ -66,15 +64,15 @@ _PAGES: Final[dict[tuple[str, str], Page]] = {
     ("GET", f"{_TRUST}/files"): files.list_files,
     ("GET", f"{_TRUST}/files/{{name}}"): files.show,
     ("POST", f"{_TRUST}/files/{{name}}"): files.decide,
-    ("GET", f"{_TRUST}/dead-letters"): letters.list_dead_letters,
-    ("POST", f"{_TRUST}/dead-letters"): letters.find_staff,
-    ("GET", _LETTER): letters.show,
-    ("POST", f"{_LETTER}/reveal"): letters.reveal,
-    ("POST", f"{_LETTER}/edit"): letters.edit,
-    ("POST", f"{_LETTER}/replay"): letters.replay,
-    ("POST", f"{_LETTER}/discard"): letters.discard,
-    ("POST", f"{_LETTER}/undo"): letters.undo,
-    ("POST", f"{_LETTER}/look-after"): letters.annotate,
+    ("GET", f"{_TRUST}/dead-letters"): dead_letter_pages.list_dead_letters,
+    ("POST", f"{_TRUST}/dead-letters"): dead_letter_pages.find_staff,
+    ("GET", _LETTER): dead_letter_pages.show,
+    ("POST", f"{_LETTER}/reveal"): dead_letter_pages.reveal,
+    ("POST", f"{_LETTER}/edit"): dead_letter_pages.edit,
+    ("POST", f"{_LETTER}/replay"): dead_letter_pages.replay,
+    ("POST", f"{_LETTER}/discard"): dead_letter_pages.discard,
+    ("POST", f"{_LETTER}/undo"): dead_letter_pages.undo,
+    ("POST", f"{_LETTER}/look-after"): dead_letter_pages.annotate,
     ("GET", f"{_TRUST}/dead-letter-runs"): runs.list_plans,
     ("POST", f"{_TRUST}/dead-letter-runs"): runs.create_plan,
     ("POST", f"{_TRUST}/dead-letter-runs/new"): runs.prepare,
@@ -99,9 +97,9 @@ _PAGES: Final[dict[tuple[str, str], Page]] = {
     **duplicates.PAGES,
     **guards.PAGES,
     **full_file.PAGES,
-    **hand_in.PAGES,
+    **upload.PAGES,
     **lms.PAGES,
-    **retelling.PAGES,
+    **resync.PAGES,
     **mappings.PAGES,
 }
 

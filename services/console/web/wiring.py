@@ -7,11 +7,11 @@ from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.guard import api_guard, load_api_clients
 from services.console.web.access.sessions import SessionStore
 from services.console.web.app import create_pages_app, create_identity_provider
-from services.console.web.site import ConsoleContext
+from services.console.web.context import ConsoleContext
 from shared.clock import Clock
 from shared.config import BridgeConfig
 from shared.db.engine import TrustReader
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient
 from shared.service.authentication import Guard
 from shared.service.component import Context

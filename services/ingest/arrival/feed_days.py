@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from datetime import date, datetime, time, timedelta
 from typing import Final
 
-from shared.attention.matters import IssueKind
+from shared.attention.issues import IssueKind
 from shared.clock import LONDON
 from shared.config import WEEKDAYS, FileCalendar
 

@@ -20,14 +20,14 @@ from sqlalchemy import select
 from services.ingest import store
 from services.ingest.arrival import records
 from services.ingest.arrival.archive import Archive
-from services.ingest.arrival.door import INBOX_FOLDERS
+from services.ingest.arrival.inbox_scanner import INBOX_FOLDERS
 from services.ingest.arrival.records import ArrivalRecord
 from services.ingest.lms.batch import to_csv_bytes, file_name
 from services.ingest.non_staff.batch import COLUMNS
 from services.ingest.schema import FILES
 from services.ingest.store import Arrival
 from shared import events
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import StorageUnavailableError
 from shared.lms.files import FIELDS, WITHDRAWN
 

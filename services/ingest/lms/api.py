@@ -11,7 +11,7 @@ from fastapi.responses import JSONResponse, Response
 from sqlalchemy import insert, select
 
 from services.ingest import store
-from services.ingest.arrival.keeping import ArchivePathResolver, accept_file
+from services.ingest.arrival.accept import ArchivePathResolver, accept_file
 from services.ingest.lms.batch import MAX_BATCH_RECORDS, Batch, BatchFault, BatchTooLargeError, file_name, read_batch
 from services.ingest.lms.versions import resolve_version
 from services.ingest.schema import ACTIONS, FILES
@@ -22,7 +22,7 @@ from shared.config import BridgeConfig
 from shared.contracts import ingest as contract
 from shared.db.engine import TrustReader
 from shared.db.ledger import OutcomeLedger
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.json_types import Json
 from shared.lms.files import FIELDS, MANDATORY, WITHDRAWN, non_staff_profile, native_profile, read_completions
 from shared.service.component import Context

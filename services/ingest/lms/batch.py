@@ -13,7 +13,7 @@ import msgspec
 from services.ingest.domain import HTTP_BATCH_PREFIX
 from shared.codes import LmsCode
 from shared.lms.files import FIELDS, WITHDRAWN, LmsProfile, RowParser, native_profile
-from shared.saved.days import MonthFirstDetector
+from shared.saved.dates import MonthFirstDetector
 from shared.saved.text import BYTE_ORDER_MARKS, decode_text
 
 MAX_BATCH_RECORDS: Final = 5000

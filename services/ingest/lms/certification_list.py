@@ -8,7 +8,7 @@ from sqlalchemy import select
 from sqlalchemy.dialects.postgresql import insert
 
 from services.ingest.schema import TOTARA_READS
-from shared.db.unit import UnitOfWork
+from shared.db.unit_of_work import UnitOfWork
 from shared.events import Cause, CertificationsListed, ListedCertification
 
 NO_CAUSE: Final = Cause("", "", 0)

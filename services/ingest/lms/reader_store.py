@@ -8,13 +8,13 @@ import structlog
 from sqlalchemy import select
 from sqlalchemy.dialects.postgresql import insert
 
-from services.ingest.arrival.keeping import ArchivePathResolver, accept_file
+from services.ingest.arrival.accept import ArchivePathResolver, accept_file
 from services.ingest.lms import file_names, report_store
 from services.ingest.lms.batch import to_csv_bytes
 from services.ingest.lms.certification_list import publish_if_changed
 from services.ingest.schema import TOTARA_READS
 from services.ingest.store import Arrival
-from shared.db.unit import UnitOfWork, UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.lms.files import FIELDS, HISTORY
 from shared.lms.product import Feed
 from shared.lms.reader_port import Changes, ReadCompletion, ReportProgress, ReadStatus, ReportRow

@@ -10,18 +10,18 @@ from urllib.parse import urlsplit
 
 import httpx2
 
-from services.ingest.arrival import collected
-from services.ingest.arrival.keeping import ArchivePathResolver
+from services.ingest.arrival import collector_store
+from services.ingest.arrival.accept import ArchivePathResolver
 from services.ingest.lms.reader_store import DatabaseReaderStore
 from shared.config import TrustConfig
 from shared.config.secret_file import create_secret_reader
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.contexts import ReaderContext
 from shared.lms.product import Feed, ReadLock
 from shared.lms.registry import PRODUCTS
 from shared.lms.throttle import RateLimitedTransport
 from shared.network.http_client import create_external_transport
-from shared.transport.rounds import PollResult, PollTarget, PollSettings, ConnectionPoller
+from shared.transport.poller import PollResult, PollTarget, PollSettings, ConnectionPoller
 
 
 class FeedPoller:
@@ -85,6 +85,6 @@ class FeedPoller:
         async with (
             self._local_locks[lock],
             self._poller.transfer_slots,
-            collected.try_lock(self._work.engine, lock.vpd, lock.name) as is_held,
+            collector_store.try_lock(self._work.engine, lock.vpd, lock.name) as is_held,
         ):
             yield is_held

@@ -16,7 +16,7 @@ from typing import Final
 from sqlalchemy import and_, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.arrival.keeping import ArchivePathResolver
+from services.ingest.arrival.accept import ArchivePathResolver
 from services.ingest.domain import HTTP_BATCH_PREFIX
 from services.ingest.lms.batch import Batch
 from services.ingest.lms.file_names import FEED_PREFIXES

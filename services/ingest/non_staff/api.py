@@ -5,7 +5,7 @@ from typing import Any, Final
 from fastapi import APIRouter, HTTPException, Request
 from fastapi.responses import Response
 
-from services.ingest.arrival.keeping import ArchivePathResolver
+from services.ingest.arrival.accept import ArchivePathResolver
 from services.ingest.lms.api import BATCH_ERRORS, respond_to_batch, read_body
 from services.ingest.lms.batch import MAX_BATCH_RECORDS, BatchTooLargeError
 from services.ingest.non_staff.batch import COLUMNS, read_people

@@ -5,7 +5,7 @@ from typing import Final
 import msgspec
 
 from services.ingest.source import SourceLine
-from services.ingest.splitting.turns import SplitLease
+from services.ingest.splitting.leases import SplitLease
 from shared import records
 from shared.bundles import bundle
 from shared.bundles.bundle import BUNDLE_SUFFIX, Bundle

@@ -5,7 +5,7 @@ from collections import deque
 from typing import Final
 
 from services.ingest.source import FileOffset
-from services.ingest.splitting.steps import RecordChunk
+from services.ingest.splitting.chunks import RecordChunk
 from shared.messaging.broker import Broker
 
 MAX_UNCONFIRMED_CHUNKS: Final = 2

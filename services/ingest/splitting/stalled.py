@@ -8,8 +8,8 @@ from typing import Final
 
 import structlog
 
-from services.ingest.splitting import turns
-from shared.db.unit import UnitOfWorkFactory
+from services.ingest.splitting import leases
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.broker import Broker
 from shared.messaging.topology import QUEUES
 
@@ -38,13 +38,13 @@ class StalledFileMonitor:
             return 0
         self._checked_at = time.monotonic()
         async with self._work.reading() as connection:
-            if not await turns.find_stalled(connection, STALL_TIMEOUT_SECONDS):
+            if not await leases.find_stalled(connection, STALL_TIMEOUT_SECONDS):
                 return 0
         if any([await self._broker.depth(queue.name) for queue in QUEUES]):  # consumers are slow or unavailable
             return 0
         async with self._work.engine.begin() as connection:
-            files = await turns.find_stalled(connection, STALL_TIMEOUT_SECONDS)
+            files = await leases.find_stalled(connection, STALL_TIMEOUT_SECONDS)
             for vpd, name in files:
                 log.warning("a file did not add up and is sent again", vpd=vpd, file=name)
-                await turns.start_over(connection, vpd, name)
+                await leases.start_over(connection, vpd, name)
         return len(files)

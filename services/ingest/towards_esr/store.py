@@ -13,7 +13,7 @@ from services.ingest.store import is_arrival
 from shared.db import locks
 from shared.db.bulk import build_bulk_insert
 from shared.db.conditions import one_of
-from shared.transport.departed import SentFileMarker
+from shared.transport.sent_files import SentFileMarker
 
 BATCH_SIZE: Final = 50
 

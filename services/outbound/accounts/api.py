@@ -4,14 +4,16 @@ from time import monotonic
 
 from fastapi import APIRouter, HTTPException
 
-from services.outbound.accounts import desk, guard
-from services.outbound.accounts.desk import AccountCommands
-from services.outbound.lms import refused, standing
+from services.outbound.accounts import commands
+from services.outbound.accounts import guard
+from services.outbound.accounts.commands import AccountCommands
+from services.outbound.lms import refusals
+from services.outbound.lms import connection_state
 from services.outbound.reconcile import Reconciler
 from shared.contracts import accounts as contract
 from shared.contracts.base import RevealQuery
 from shared.db.engine import TrustReader
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.json_types import Json
 from shared.service.routing import Vpd, handle
 
@@ -30,7 +32,7 @@ def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReade
     async def list_matches(vpd: Vpd, query: RevealQuery) -> list[Json]:
         """List the people whose account is uncertain, with the candidates. Personal values need ``reveal``."""
         async with reader.trust(vpd) as connection:
-            return await desk.list_open_matches(connection, vpd, reveal=query.reveal)
+            return await commands.list_open_matches(connection, vpd, reveal=query.reveal)
 
     @handle(router, contract.DECIDE_MATCH, refusal_code=False)
     async def decide_match(vpd: Vpd, person_id: str, body: contract.MatchDecision) -> Json:
@@ -44,7 +46,7 @@ def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReade
         ``accounts`` lists only decisions on matches.
         """
         async with reader.trust(vpd) as connection:
-            return await desk.list_decisions(
+            return await commands.list_decisions(
                 connection, vpd, query.subject, accounts=query.accounts, after=query.after, limit=query.limit
             )
 
@@ -55,13 +57,13 @@ def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReade
         ``warnings`` lists instead the accounts that have a substitute for a value that the LMS would refuse.
         """
         async with reader.trust(vpd) as connection:
-            return await desk.list_pending_accounts(connection, vpd, query.after, query.limit, warnings=query.warnings)
+            return await commands.list_pending_accounts(connection, vpd, query.after, query.limit, warnings=query.warnings)
 
     @handle(router, contract.GET_ACCOUNT)
     async def get_account(vpd: Vpd, person_id: str) -> Json:
         """Show the status of a person's account."""
         async with reader.trust(vpd) as connection:
-            account = await desk.get_account_status(connection, vpd, person_id)
+            account = await commands.get_account_status(connection, vpd, person_id)
         if account is None:
             raise HTTPException(404, "no account is kept for this person")
         return account
@@ -72,7 +74,7 @@ def _add_suspensions(router: APIRouter, work: UnitOfWorkFactory, reader: TrustRe
     async def list_guard_days(vpd: Vpd) -> list[Json]:
         """List the days on which suspensions were held."""
         async with reader.trust(vpd) as connection:
-            return await desk.list_guard_days(connection, vpd)
+            return await commands.list_guard_days(connection, vpd)
 
     @handle(router, contract.GET_SUSPENSIONS)
     async def get_suspensions(vpd: Vpd, query: contract.SuspensionQuery) -> Json:
@@ -99,7 +101,7 @@ def _add_lms(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, re
         """Show whether calls to the LMS are paused, and what needs fixing in its set-up."""
         _require_trust(reconciler, vpd)
         async with reader.trust(vpd) as connection:
-            state = (await standing.load(connection, [vpd]))[vpd]
+            state = (await connection_state.load(connection, [vpd]))[vpd]
         return {
             "waits": not state.circuit.allows_calls(monotonic()),
             "code": state.circuit.code,
@@ -112,8 +114,8 @@ def _add_lms(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, re
         """End the backoff and retry everything that the LMS refused, for example after its set-up was fixed."""
         _require_trust(reconciler, vpd)
         async with work.engine.begin() as connection:
-            await standing.end_backoff(connection, vpd)
-            await refused.retry_all(connection, vpd)
+            await connection_state.end_backoff(connection, vpd)
+            await refusals.retry_all(connection, vpd)
         return {"vpd": vpd}
 
 

@@ -11,11 +11,11 @@ from typing import Any, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts.due import UNRELEASED_SUSPENSION
-from services.outbound.accounts.matches import AuditedDecision, record_decision
-from services.outbound.gates import ACCOUNT_BARRIER
+from services.outbound.accounts.pending import UNRELEASED_SUSPENSION
+from services.outbound.accounts.match_store import AuditedDecision, record_decision
+from services.outbound.barriers import ACCOUNT_BARRIER
 from shared.config.accounts import AccountPolicy
-from shared.db.unit import UnitOfWork
+from shared.db.unit_of_work import UnitOfWork
 from shared.errors import DecisionError
 from shared.events import Cause, SuspensionsHeld
 

@@ -6,15 +6,15 @@ from time import monotonic
 
 import structlog
 
-from services.outbound.accounts import matches
-from services.outbound.accounts.due import AccountRow, AccountResult, save_results
-from services.outbound.accounts.matches import AuditedDecision, MatchAttempt, StoredMatch
+from services.outbound.accounts import match_store
+from services.outbound.accounts.pending import AccountRow, AccountResult, save_results
+from services.outbound.accounts.match_store import AuditedDecision, MatchAttempt, StoredMatch
 from services.outbound.accounts.matching import Match, MatchReason, match_account, normalise_name, match_conflict
 from services.outbound.domain import AccountStep
-from services.outbound.wanted import make_idnumber
+from services.outbound.desired_state import make_idnumber
 from shared import events
 from shared.config import TrustConfig
-from shared.db.unit import UnitOfWork, UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.lms.writer_port import Account, Accounts, OperationResult, Candidate, AccountSearchCriteria
 
 NOT_FOUND_CODES = frozenset({"unknown-account"})
@@ -65,7 +65,7 @@ class AccountLinker:
             verdicts = dict.fromkeys((row.person_id for row in unmatched), "new")
         linked = [row for row in rows if verdicts.get(row.person_id, row.matched) in ("link", "linked")]
         async with self._work.reading() as connection:
-            stored = await matches.load_matches(connection, self._trust.vpd, [row.person_id for row in linked])
+            stored = await match_store.load_matches(connection, self._trust.vpd, [row.person_id for row in linked])
         return MatchGroups(
             tuple(row for row in rows if verdicts.get(row.person_id, row.matched) in ("new", "own")),
             tuple((row, stored[row.person_id]) for row in linked if row.person_id in stored),
@@ -130,7 +130,7 @@ class AccountLinker:
     async def process_unlinks(self) -> int:
         """Revert the accounts whose link an operator has undone, and return their number."""
         async with self._work.reading() as connection:
-            returning = await matches.list_by_state(connection, self._trust.vpd, "returning", self._trust.lms.rows)
+            returning = await match_store.list_by_state(connection, self._trust.vpd, "returning", self._trust.lms.rows)
         self.unlinking = frozenset(match_record.person_id for match_record in returning)
         if monotonic() < self._not_before:
             return 0
@@ -141,9 +141,9 @@ class AccountLinker:
                 continue
             asked = replace(match_record, state="asked", lms_id="", excluded=(*match_record.excluded, match_record.lms_id))
             async with self._work.unit() as uow:
-                await matches.update_match(uow.connection, self._trust.vpd, asked, self._work.clock.now())
+                await match_store.update_match(uow.connection, self._trust.vpd, asked, self._work.clock.now())
                 # Reset again: a result for the other person's account may have arrived since.
-                await matches.requeue_account(uow.connection, self._trust.vpd, match_record.person_id, "asked", reset=True)
+                await match_store.requeue_account(uow.connection, self._trust.vpd, match_record.person_id, "asked", reset=True)
             self.unlinking -= {match_record.person_id}
             done += 1
         return done
@@ -166,9 +166,9 @@ class AccountLinker:
         criteria = [self._criteria_for(row, names) for row in rows]
         candidates = await self._accounts.find_candidates(criteria)
         async with self._work.reading() as connection:
-            stored = await matches.load_matches(connection, self._trust.vpd, [row.person_id for row in rows])
+            stored = await match_store.load_matches(connection, self._trust.vpd, [row.person_id for row in rows])
             ids = [candidate.lms_id for matches_found in candidates for candidate in matches_found]
-            taken = await matches.find_owners(connection, self._trust.vpd, ids)
+            taken = await match_store.find_owners(connection, self._trust.vpd, ids)
         attempts = []
         for row, search, matches_found in zip(rows, criteria, candidates, strict=True):
             excluded = stored[row.person_id].excluded if row.person_id in stored else ()
@@ -189,7 +189,7 @@ class AccountLinker:
         vpd, now = self._trust.vpd, self._work.clock.now()
         states = {"ask": "asked", "link": "linked", "new": "new"}
         async with self._work.unit() as uow:
-            await matches.save_attempts(uow.connection, vpd, [attempt for attempt in attempts if attempt.match.verdict != "new"], now)
+            await match_store.save_attempts(uow.connection, vpd, [attempt for attempt in attempts if attempt.match.verdict != "new"], now)
             for attempt in attempts:
                 await self._publish_match(uow, attempt)
             results = [
@@ -217,7 +217,7 @@ class AccountLinker:
             )
             uow.emit(event, attempt.person_id, attempt.revision)
             decision = AuditedDecision(attempt.person_id, "link", "rule", match.reason, {"lms_id": match.lms_id})
-            await matches.record_decision(uow.connection, vpd, decision, self._work.clock.now())
+            await match_store.record_decision(uow.connection, vpd, decision, self._work.clock.now())
 
     def _criteria_from_account(self, row: AccountRow, seen: Account) -> AccountSearchCriteria:
         """Build search criteria from the account as last seen, ignoring later changes in ESR."""

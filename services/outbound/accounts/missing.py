@@ -8,8 +8,8 @@ from typing import Final
 
 from sqlalchemy import text
 
-from services.outbound.accounts import due
-from shared.db.unit import UnitOfWorkFactory
+from services.outbound.accounts import pending
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.writer_port import Accounts, SupportsMissingAccountCheck
 
 
@@ -21,7 +21,7 @@ async def check_for_missing(work: UnitOfWorkFactory, vpd: str, accounts: Account
         active = {row.idnumber: row.person_id for row in await connection.execute(_ACTIVE_ACCOUNTS, {"vpd": vpd})}
     missing = [active[key] for key in await accounts.find_missing_accounts(sorted(active))]
     async with work.engine.begin() as connection:
-        await due.schedule_search(connection, vpd, work.clock.today(), missing)
+        await pending.schedule_search(connection, vpd, work.clock.today(), missing)
     return len(missing)
 
 

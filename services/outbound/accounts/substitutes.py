@@ -7,7 +7,7 @@ import re
 from dataclasses import replace
 from typing import Final
 
-from services.outbound.wanted import NO_MAIL_DOMAIN
+from services.outbound.desired_state import NO_MAIL_DOMAIN
 from shared.codes import AccountCode
 from shared.lms.account_limits import MAX_FIELD_LENGTHS, PROTECTED_USERNAMES, is_email
 from shared.lms.product import Capability

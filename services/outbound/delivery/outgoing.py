@@ -13,7 +13,7 @@ from shared.errors import StorageUnavailableError
 from shared.transport.local import open_local_file, read_block, translate_storage_errors
 from shared.transport.names import decode_name, is_safe
 from shared.transport.remote import LazyRemote
-from shared.transport.rounds import PollTarget
+from shared.transport.poller import PollTarget
 
 MTIME_RESOLUTION_NS: Final = 2_000_000_000
 """Coarsest time stamps of file systems in use."""

@@ -9,9 +9,9 @@ from typing import Final
 
 from sqlalchemy import text
 
-from services.outbound.learning import due as due_learning
+from services.outbound.learning import pending as due_learning
 from shared import events
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.writer_port import Channel, DeferredResult, SupportsDeferredResults
 
 NO_CAUSE: Final = events.Cause("", "", 0)

@@ -6,7 +6,7 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from services.outbound.accounts import due
+from services.outbound.accounts import pending
 from services.outbound.schema import SITE_MEMORY
 from shared.db.bulk import build_bulk_insert
 from shared.lms.driver_state import StateEntries
@@ -23,7 +23,7 @@ class DriverStore:
     async def get_account(self, idnumber: str) -> Account | None:
         """Return the account with an idnumber as the LMS last accepted it, or None."""
         async with self._engine.connect() as connection:
-            return await due.load_last_accepted(connection, self._vpd, idnumber)
+            return await pending.load_last_accepted(connection, self._vpd, idnumber)
 
     def driver_storage(self, driver: str) -> "DriverStateStorage":
         """Return the storage for a driver's state."""

@@ -12,11 +12,11 @@ from typing import Final
 from services.outbound.locks import trust_lock
 from services.outbound.towards_esr import store
 from services.outbound.towards_esr.delivery import CompletionFileDelivery
-from services.outbound.towards_esr.gather import COMPLETION_FILE_KIND, CompletionFileBuilder
-from services.outbound.towards_esr.numbers import WRITE_LOCK, SequenceGuard
+from services.outbound.towards_esr.file_builder import COMPLETION_FILE_KIND, CompletionFileBuilder
+from services.outbound.towards_esr.sequence_guard import WRITE_LOCK, SequenceGuard
 from shared.clock import Clock
 from shared.config import TrustConfig
-from shared.db.unit import UnitOfWork, UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.esr.profile import Profile
 

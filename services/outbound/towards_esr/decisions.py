@@ -1,6 +1,6 @@
 """Carries out an operator's decision on completions."""
 
-from services.outbound.towards_esr.desk import CompletionCommands
+from services.outbound.towards_esr.commands import CompletionCommands
 from shared.contracts.outbound import CompletionDecision
 from shared.json_types import Json
 

@@ -14,15 +14,15 @@ import structlog
 
 from services.outbound.locks import trust_lock
 from services.outbound.towards_esr import outfiles
-from services.outbound.towards_esr.gather import COMPLETION_FILE_KIND
+from services.outbound.towards_esr.file_builder import COMPLETION_FILE_KIND
 from services.outbound.towards_esr.outfiles import OutFile, SentRecord
 from shared import events
 from shared.config import TrustConfig
-from shared.db.unit import UnitOfWork, UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import StorageUnavailableError, TransportConflictError
 from shared.events import Cause
-from shared.files import write_atomically
-from shared.transport.departed import OUTBOX, SentFileMarker, record_sent_file
+from shared.atomic_files import write_atomically
+from shared.transport.sent_files import OUTBOX, SentFileMarker, record_sent_file
 
 PUBLISH_BATCH_SIZE: Final = 2_000
 """Records published in one transaction."""

@@ -14,7 +14,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.schema import ITEMS, OUTFILES
 from services.outbound.towards_esr.content import CompletionContent
 from shared.events import Change
-from shared.transport.departed import SentFileMarker
+from shared.transport.sent_files import SentFileMarker
 
 
 @dataclass(frozen=True, slots=True)

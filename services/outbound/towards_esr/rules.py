@@ -5,8 +5,8 @@ from datetime import date, timedelta
 from typing import Final
 
 from services.outbound.towards_esr.content import CompletionContent
-from services.outbound.towards_esr.held import CompletionItem, possibly_loaded, has_own_record, loaded_references, possibly_removed, are_distinct_records, count_unconfirmed_sends
-from services.outbound.towards_esr.terms import NextStep, DesiredCompletion, PersonSummary
+from services.outbound.towards_esr.esr_state import CompletionItem, possibly_loaded, has_own_record, loaded_references, possibly_removed, are_distinct_records, count_unconfirmed_sends
+from services.outbound.towards_esr.decision_types import NextStep, DesiredCompletion, PersonSummary
 from shared.answers.remedies import get_remedy
 from shared.config import CompletionPolicy
 from shared.events import Change

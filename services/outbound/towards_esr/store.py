@@ -12,8 +12,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.schema import COUNTERS
 from services.outbound.towards_esr.content import CompletionContent, parse_content, person_columns
-from services.outbound.towards_esr.held import CompletionItem
-from services.outbound.towards_esr.terms import NextStep, DesiredCompletion, PersonSummary
+from services.outbound.towards_esr.esr_state import CompletionItem
+from services.outbound.towards_esr.decision_types import NextStep, DesiredCompletion, PersonSummary
 from shared.clock import LONDON
 from shared.events import Person
 

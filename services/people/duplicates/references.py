@@ -14,13 +14,13 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.duplicates.identity import Entry, is_another_person
-from services.people.reading import parse_deletion, parse_fact
+from services.people.record_parsing import parse_deletion, parse_fact
 from shared.codes import LmsCode
 from shared.db import locks
 from shared.errors import RecordError
 from shared.facts import Version
 from shared.records import Batch, Record
-from shared.saved.spoilt import restore_whole_number
+from shared.saved.cell_errors import restore_whole_number
 
 _ENTITY: Final = "non_staff"
 _FIELD: Final = "reference"

@@ -18,7 +18,7 @@ from shared.lms.files.profile import (
 from shared.lms.files.reading import Completion, RowParser, read_completions
 from shared.lms.files.subjects import FIELDS, GONE, HISTORY, MANDATORY, STATUSES, SUBJECTS, WITHDRAWN
 from shared.lms.files.validate import LmsStructure, LmsValidation, check_lms_file, validate_lms_file
-from shared.lms.files.wrong import FieldError
+from shared.lms.files.field_error import FieldError
 from shared.saved.rows import UnreadableFileError
 
 __all__ = [

@@ -8,11 +8,11 @@ from shared.codes import Code, LmsCode
 from shared.esr.faults import RecordCode
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.times import create_date_parsers
-from shared.lms.files.wrong import MAX_FIELD_LENGTH, FieldError
-from shared.saved.addresses import is_email_address
+from shared.lms.files.field_error import MAX_FIELD_LENGTH, FieldError
+from shared.saved.email_addresses import is_email_address
 from shared.saved.code_pages import is_garbled_name
-from shared.saved.spoilt import CELL_ERROR, restore_whole_number
-from shared.saved.typed import normalise_typography
+from shared.saved.cell_errors import CELL_ERROR, restore_whole_number
+from shared.saved.unicode import normalise_typography
 
 KINDS: Final = frozenset({"volunteer", "student", "bank", "honorary", "other"})
 ACTIONS: Final = frozenset({"put", "remove"})

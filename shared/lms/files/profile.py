@@ -14,7 +14,7 @@ from zoneinfo import ZoneInfo
 
 from shared.errors import ConfigurationError
 from shared.esr.specification.yaml_source import Section, parse_yaml
-from shared.kept_text import read_snapshot_or_file
+from shared.file_snapshot import read_snapshot_or_file
 from shared.lms.files.patterns import read_formats, has_month_first, read_time_zone
 from shared.lms.files.subjects import HISTORY, STATUSES, SUBJECTS, Subject
 from shared.saved.headings import ExtraColumnPolicy, Heading, Headings

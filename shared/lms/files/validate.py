@@ -13,7 +13,7 @@ from shared.codes import LmsCode
 from shared.esr.faults import Fault, FaultList
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.reading import read_completions
-from shared.saved.days import MonthFirstDetector
+from shared.saved.dates import MonthFirstDetector
 from shared.saved.rows import UnreadableFileError
 from shared.saved.tables import Table, open_table
 

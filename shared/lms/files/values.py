@@ -11,9 +11,9 @@ from shared.lms.files.plausible import find_impossible_date
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.subjects import MANDATORY, WITHDRAWN
 from shared.lms.files.times import create_date_parsers
-from shared.lms.files.wrong import MAX_FIELD_LENGTH, FieldError
-from shared.saved.spoilt import CELL_ERROR, restore_whole_number
-from shared.saved.typed import normalise_typography
+from shared.lms.files.field_error import MAX_FIELD_LENGTH, FieldError
+from shared.saved.cell_errors import CELL_ERROR, restore_whole_number
+from shared.saved.unicode import normalise_typography
 
 _WITHDRAWN_VALUES: Final = {"yes": "yes", "true": "yes", "1": "yes", "no": "", "false": "", "0": ""}
 """Accepted values of ``withdrawn``, in any case. The field is dropped if the completion is not withdrawn."""

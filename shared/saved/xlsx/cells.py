@@ -11,7 +11,7 @@ import msgspec
 
 from shared.codes import LmsCode
 from shared.saved.rows import UnreadableFileError
-from shared.saved.spoilt import MERGED, NO_RESULT
+from shared.saved.cell_errors import MERGED, NO_RESULT
 from shared.saved.xlsx.package import Attributes
 from shared.saved.xlsx.values import RichTextHandler, ValueConverter
 

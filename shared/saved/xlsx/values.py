@@ -6,9 +6,9 @@ from datetime import datetime, time
 from typing import Final
 
 from shared.codes import LmsCode
-from shared.saved.days import EXCEL_EPOCH, convert_serial
+from shared.saved.dates import EXCEL_EPOCH, convert_serial
 from shared.saved.rows import UnreadableFileError
-from shared.saved.spoilt import NO_RESULT, CELL_ERROR
+from shared.saved.cell_errors import NO_RESULT, CELL_ERROR
 from shared.saved.xlsx.package import Attributes, Contents, Package, PartHandler
 
 _MAX_EXACT_NUMBER: Final = 10**15

@@ -9,7 +9,7 @@ from sandbox.moodle import http as moodle_http
 from sandbox.moodle.schema import TOKEN
 from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site, create_totara_site
 from sandbox.totara import http as totara_http
-from services.outbound.accounts import desk
+from services.outbound.accounts import commands
 from tests.e2e import feed
 from tests.e2e.test_lms_products import FIRST, SECOND, VPD, employee, served
 from tests.e2e.trusts import later, open_trust
@@ -78,5 +78,5 @@ async def test_an_odd_name_or_address_costs_nobody_their_account(tmp_path, open_
             assert find_values(1, "firstname") + find_values(3, "email") == ("Staff", "p3@trust.example")
             assert report["account_warnings"] == {"A102": 1, "A103": 1}
             async with trust.bridge.readers["outbound"].trust(VPD) as connection:
-                listed = await desk.list_pending_accounts(connection, VPD, warnings=True)
+                listed = await commands.list_pending_accounts(connection, VPD, warnings=True)
             assert {account["person_id"]: account["warnings"] for account in listed} == {"2": ["A102"], "4": ["A103"]}

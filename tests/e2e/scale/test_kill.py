@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from services.ingest.splitting.files import CHUNK_RECORDS, MAX_RECORDS_PER_TURN
+from services.ingest.splitting.splitter import CHUNK_RECORDS, MAX_RECORDS_PER_TURN
 from services.ingest.splitting.pipeline import MAX_UNCONFIRMED_CHUNKS
 from shared.accounting import Fate
 from shared.messaging.message import derived_id

@@ -12,7 +12,9 @@ from aio_pika.exceptions import ChannelNotFoundEntity
 
 from esrbridge.local import LocalRabbitMQ
 from shared.errors import BrokerUnavailableError, MessageTooLargeError
-from shared.messaging import rabbit_declare, rabbit_former, rabbit_link
+from shared.messaging import rabbit_declare
+from shared.messaging import rabbit_legacy_queues
+from shared.messaging import rabbit_link
 from shared.messaging.message import Message
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import DEAD, Topology
@@ -59,8 +61,8 @@ async def former(
     rabbitmq_url: str, broker: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> AsyncIterator[str]:
     """A dead-letter queue as release 0.1 declared it, with 700 letters. An empty one goes soon."""
-    monkeypatch.setattr(rabbit_former, "MIN_EMPTY_SECONDS", 1.0)
-    monkeypatch.setattr(rabbit_former, "RECEIVE_TIMEOUT_SECONDS", 1.0)
+    monkeypatch.setattr(rabbit_legacy_queues, "MIN_EMPTY_SECONDS", 1.0)
+    monkeypatch.setattr(rabbit_legacy_queues, "RECEIVE_TIMEOUT_SECONDS", 1.0)
     queue = queues.queues[0]
     async with await aio_pika.connect(rabbitmq_url) as connection:
         channel = await connection.channel()
@@ -120,7 +122,7 @@ async def test_former_letters_that_cannot_be_published_are_not_taken_out_again_a
         for _ in range(30):
             assert not await broker.carry_over()
     assert len(taken) == 1
-    monkeypatch.setattr(rabbit_former, "monotonic", lambda: time.monotonic() + rabbit_former.INITIAL_BACKOFF_SECONDS)
+    monkeypatch.setattr(rabbit_legacy_queues, "monotonic", lambda: time.monotonic() + rabbit_legacy_queues.INITIAL_BACKOFF_SECONDS)
     await carried_over(broker)
     assert len(await drain(broker, queues.queues[0].dead, 700)) == 700
 

@@ -10,8 +10,8 @@ from typing import Any
 from sqlalchemy import text
 
 from esrbridge.embedded import as_role
-from services.competency.compliance import figures
-from services.competency.compliance.figures import ComplianceScope
+from services.competency.compliance import reports
+from services.competency.compliance.reports import ComplianceScope
 from services.competency.handlers import CompetencyHandlers
 from shared import events, records
 from shared.choices import ComplianceGrouping, ComplianceStatus
@@ -19,7 +19,7 @@ from shared.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
 from shared.db.engine import TrustReader, make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS, LMS, RECORDS
@@ -94,7 +94,7 @@ class Rig:
 
     async def figures(self, by: ComplianceGrouping = "trust", day: date = DAY, **chosen: Any) -> dict[str, Any]:
         async with self.reader.trust(VPD) as connection:
-            return await figures.compute_statistics(connection, VPD, self.settings, ComplianceScope(day, **chosen), by)
+            return await reports.compute_statistics(connection, VPD, self.settings, ComplianceScope(day, **chosen), by)
 
     async def people(
         self,
@@ -107,7 +107,7 @@ class Rig:
     ) -> list[dict[str, Any]]:
         async with self.reader.trust(VPD) as connection:
             asked = ComplianceScope(day, **chosen)
-            found = await figures.list_people(connection, VPD, self.settings, asked, status, reveal=reveal, limit=limit)
+            found = await reports.list_people(connection, VPD, self.settings, asked, status, reveal=reveal, limit=limit)
             rows: list[dict[str, Any]] = found["rows"]
             return rows
 

@@ -12,7 +12,7 @@ import pytest
 import yaml
 from sqlalchemy import text
 
-from services.competency.compliance.sheets import MEDIA_TYPES, as_csv, as_xlsx
+from services.competency.compliance.export import MEDIA_TYPES, as_csv, as_xlsx
 from shared.db.engine import make_engine
 from tests.e2e import story
 from tests.service.conftest import Serve

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from sqlalchemy import text
 
-from services.competency.compliance import figures
+from services.competency.compliance import reports
 from shared.cstf import SUBJECTS
 from shared.db.engine import make_engine
 from shared.events import Person
@@ -321,9 +321,9 @@ async def test_ten_thousand_people_and_eleven_subjects_are_counted_and_listed_wi
         await admin.dispose()
 
         async def count_and_list(connection):
-            arguments = (connection, VPD, rig.settings, figures.ComplianceScope(DAY))
-            assert (await figures.compute_statistics(*arguments, "organisation"))["total"]["required"] == 110_000
-            assert len((await figures.list_people(*arguments, "all", reveal=False, limit=1_000_000))["rows"]) == 110_000
+            arguments = (connection, VPD, rig.settings, reports.ComplianceScope(DAY))
+            assert (await reports.compute_statistics(*arguments, "organisation"))["total"]["required"] == 110_000
+            assert len((await reports.list_people(*arguments, "all", reveal=False, limit=1_000_000))["rows"]) == 110_000
 
         async with rig.reader.trust(VPD) as connection:
             rows_read = await measure_queries(connection, count_and_list(connection))

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from datetime import date
 
-from services.competency.compliance.figures import ComplianceScope
+from services.competency.compliance.reports import ComplianceScope
 from services.competency.compliance.trend import FORECAST_MONTHS, compute_trend
 from tests.service.competency.compliance_rig import DAY, FIRE, SAFE1, VPD, Rig, achieved, person, rigged
 

@@ -19,7 +19,7 @@ from shared.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.config.mappings import MappingSet, mappings_from_json
 from shared.db.engine import TrustReader, make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message

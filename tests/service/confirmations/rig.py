@@ -13,15 +13,15 @@ from esrbridge.embedded import as_role
 from services.confirmations import store
 from services.confirmations.domain import ConfirmationDetail
 from services.confirmations.handlers import ConfirmationHandlers
-from services.confirmations.ledger import figures
-from services.confirmations.watch import ConfirmationMonitor
+from services.confirmations.ledger import stats
+from services.confirmations.monitor import ConfirmationMonitor
 from shared import events, records
 from shared.accounting import Fate
 from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.db.engine import TrustReader, make_engine
 from shared.db.ledger import OutcomeLedger
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import DEAD, EVENTS, RECORDS
@@ -148,7 +148,7 @@ class Rig:
 
     async def odd(self) -> list[tuple[int, str]]:
         """Line and reason of odd answers that stand."""
-        found, _ = await self.read(lambda connection: figures.list_anomalies(connection, VPD))
+        found, _ = await self.read(lambda connection: stats.list_anomalies(connection, VPD))
         return [(one["line"], one["code"]) for one in found]
 
     def names(self) -> list[str]:

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 
 from services.confirmations.ledger import attention
-from shared.attention.matters import IssueKind
+from shared.attention.issues import IssueKind
 from shared.config import TrustConfig
 from tests.service.confirmations.rig import VPD, Rig, answer, complete, head, rigged, sent
 

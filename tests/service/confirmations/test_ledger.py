@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from services.confirmations import store
-from services.confirmations.ledger import figures
+from services.confirmations.ledger import stats
 from services.confirmations.ledger.completions import load_ledger
 from shared import events
 from shared.config import TrustConfig
@@ -164,24 +164,24 @@ async def test_files_and_nights_add_up_and_name_what_is_open(rig: Rig) -> None:
     await rig.hear(head(status="PARTIAL"), answer(), refusal("R2", 4, position=2), complete())
     rig.clock.set(datetime.fromisoformat("2026-03-04T10:00"))
     await rig.look()
-    found, last = await rig.read(lambda one: figures.list_sent_files(one, VPD))
+    found, last = await rig.read(lambda one: stats.list_sent_files(one, VPD))
     sums = ("file", "sent", "confirmed", "refused", "open", "overdue", "named")
     assert [tuple(one[name] for name in sums) for one in found] == [
         (OTHER, 1, 0, 0, 1, 0, ["R4"]),
         (SENT, 3, 1, 1, 1, 1, ["R3"]),
     ]
     assert (found[1]["answers"], last) == ([{"file": cmc(1), "line": 2, "status": "PARTIAL", "code": ""}], "")
-    first, more = await rig.read(lambda one: figures.list_sent_files(one, VPD, "", 1))
-    rest, _ = await rig.read(lambda one: figures.list_sent_files(one, VPD, more, 1))
+    first, more = await rig.read(lambda one: stats.list_sent_files(one, VPD, "", 1))
+    rest, _ = await rig.read(lambda one: stats.list_sent_files(one, VPD, more, 1))
     assert [one["file"] for one in (*first, *rest)] == [OTHER, SENT]
-    alone, _ = await rig.read(lambda one: figures.list_sent_files(one, VPD, only=SENT))
+    alone, _ = await rig.read(lambda one: stats.list_sent_files(one, VPD, only=SENT))
     assert [one["file"] for one in alone] == [SENT]
-    nights = await rig.read(lambda one: figures.daily_totals(one, VPD))
+    nights = await rig.read(lambda one: stats.daily_totals(one, VPD))
     assert [(one["day"], one["files"], one["sent"], one["open"], one["named"]) for one in nights] == [
         ("2026-03-04", 1, 1, 1, ["R4"]),
         ("2026-03-03", 1, 3, 1, ["R3"]),
     ]
-    only_one = await rig.read(lambda one: figures.daily_totals(one, VPD, until=date(2026, 3, 3)))
+    only_one = await rig.read(lambda one: stats.daily_totals(one, VPD, until=date(2026, 3, 3)))
     assert [one["day"] for one in only_one] == ["2026-03-03"]
     assert await rig.read(lambda one: store.count_by_state(one, VPD)) == {"open": 2, "confirmed": 1, "rejected": 1}
 
@@ -190,7 +190,7 @@ async def test_refusals_are_grouped_by_code_with_plain_words_and_what_follows(ri
     await rig.hear(sent("R1"), sent("R2", 2), sent("R3", 3), head(status="PARTIAL"))
     await rig.hear(refusal(), refusal("R2", 4, position=2), refusal("R3", 5, code="Z999", position=3))
     await rig.hear(sent("R1", file=OTHER, change="resend", sent_at=LATER))
-    first, second = await rig.read(lambda one: figures.summarise_refusals(one, VPD))
+    first, second = await rig.read(lambda one: stats.summarise_refusals(one, VPD))
     assert (first["code"], first["number"], first["standing"], first["oldest"]) == ("B201", 2, 1, "2026-03-03")
     assert (first["meaning"], first["remedy"]) == ("Person is not known to the receiver", "person")
     assert "resend" in first["next"]

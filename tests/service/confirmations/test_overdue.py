@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from services.confirmations import store
-from services.confirmations.watch import ConfirmationMonitor
+from services.confirmations.monitor import ConfirmationMonitor
 from shared import events
 from shared.config import TrustConfig
 from tests.service.confirmations.rig import OTHER, SENT, SENT_AT, VPD, Rig, answer, head, rigged, sent
@@ -106,7 +106,7 @@ async def test_a_changed_calendar_counts_at_once_and_never_tells_twice(
 async def test_several_replicas_that_look_at_once_tell_each_item_once(
     module_database: str, passwords: Mapping[str, str], monkeypatch: Any
 ) -> None:
-    monkeypatch.setattr("services.confirmations.watch.BATCH_SIZE", 7)
+    monkeypatch.setattr("services.confirmations.monitor.BATCH_SIZE", 7)
     async with rigged(module_database, passwords, replicas=3) as rigs:
         await rigs[0].together([sent(f"R{one}", one) for one in range(1, 101)])
         rigs[0].clock.set(datetime.fromisoformat("2026-03-04T10:00"))

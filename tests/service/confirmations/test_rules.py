@@ -264,7 +264,7 @@ async def test_a_file_that_failed_refuses_what_has_no_answer_of_its_own(rig: Rig
 
 
 async def test_a_large_file_that_failed_is_refused_in_parts_and_to_the_last_item(rig: Rig, monkeypatch: Any) -> None:
-    monkeypatch.setattr("services.confirmations.settling.items.IMPLIED_BATCH_SIZE", 3)
+    monkeypatch.setattr("services.confirmations.settling.matcher.IMPLIED_BATCH_SIZE", 3)
     await rig.together([sent(f"R{one}", one) for one in range(1, 11)])
     await rig.hear(head(status="FAIL", message_code="F010"))
     assert set((await rig.items()).values()) == {("rejected", "F010")}

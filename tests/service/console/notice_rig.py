@@ -8,14 +8,14 @@ import httpx2
 from fastapi import FastAPI, HTTPException
 
 from esrbridge.embedded import as_role
-from services.console.notices.desk import Notifier
+from services.console.notices.notifier import Notifier
 from services.console.peers import SERVICES as PEERS
 from shared.clock import LONDON, FixedClock
 from shared.config import BridgeConfig
 from shared.contracts.confirmations import NightTotals
 from shared.contracts.ingest import FileSummary
 from shared.db.engine import make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.network.service_client import ServiceClient
 from tests.support.responses import fill

@@ -9,7 +9,7 @@ import yaml
 from services.console import attention
 from services.console.needs import acknowledgements
 from services.console.notices import store
-from services.console.notices.desk import Notifier
+from services.console.notices.notifier import Notifier
 from shared.metrics.snapshot import ACKNOWLEDGED
 from tests.e2e import story
 from tests.service.console.web.rig import NOON, web

@@ -7,7 +7,7 @@ import pytest
 
 from services.console.needs.acknowledgements import acknowledge
 from services.console.notices.health import failing_channels
-from shared.attention.matters import Issue, IssueKind
+from shared.attention.issues import Issue, IssueKind
 from tests.service.console.notice_rig import MORNING, issue, open_rig
 from tests.support.notifications import run_mail_server, run_receiver
 from tests.support.waiting import eventually

@@ -9,9 +9,9 @@ import pytest
 from esrbridge.console import create_console_app
 from esrbridge.embedded import STATE
 from esrbridge.once import log_file
-from services.console.needs import past
+from services.console.needs import history
 from services.console.web.access.demo import DemoAccounts
-from shared.attention.matters import Issue, IssueKind
+from shared.attention.issues import Issue, IssueKind
 from shared.clock import LONDON
 from shared.contracts.ingest import FeedDay
 from tests.e2e.trusts import act, later, open_trust, put
@@ -28,11 +28,11 @@ async def connection(module_database, passwords):
 
 
 async def test_a_night_ends_at_noon_and_is_as_bad_as_its_worst_issue(connection) -> None:
-    await past.record_night_issues(connection, [Issue("991", IssueKind.FILE_LATE, 1)], MORNING - timedelta(hours=8))
-    await past.record_night_issues(connection, [Issue("991", IssueKind.MATCHES, 9)], MORNING)
-    await past.record_night_issues(connection, [Issue("991", IssueKind.MATCHES, 2)], MORNING + timedelta(hours=4))
-    await past.record_night_issues(connection, [Issue("991", IssueKind.SUSPENSIONS, 3)], NOON + timedelta(hours=1))
-    today, last, before, *_ = (await past.list_nights(connection, ["991"], APPLIED, NOON + timedelta(hours=1)))["991"]
+    await history.record_night_issues(connection, [Issue("991", IssueKind.FILE_LATE, 1)], MORNING - timedelta(hours=8))
+    await history.record_night_issues(connection, [Issue("991", IssueKind.MATCHES, 9)], MORNING)
+    await history.record_night_issues(connection, [Issue("991", IssueKind.MATCHES, 2)], MORNING + timedelta(hours=4))
+    await history.record_night_issues(connection, [Issue("991", IssueKind.SUSPENSIONS, 3)], NOON + timedelta(hours=1))
+    today, last, before, *_ = (await history.list_nights(connection, ["991"], APPLIED, NOON + timedelta(hours=1)))["991"]
     assert (today.day, today.state) == (date(2026, 3, 5), "act")
     assert (last.day, last.state) == (date(2026, 3, 4), "see")
     assert {(matter.what, matter.number) for matter in last.matters} == {(IssueKind.FILE_LATE, 1), (IssueKind.MATCHES, 9)}
@@ -40,17 +40,17 @@ async def test_a_night_ends_at_noon_and_is_as_bad_as_its_worst_issue(connection)
 
 
 async def test_a_night_was_well_only_if_its_file_was_applied(connection) -> None:
-    nights = await past.list_nights(connection, ["991", "992"], APPLIED, MORNING)
+    nights = await history.list_nights(connection, ["991", "992"], APPLIED, MORNING)
     assert [nights[vpd][0].state for vpd in ("991", "992")] == ["good", "idle"]
-    assert (await past.list_nights(connection, ["991"], None, MORNING))["991"][0].state == "unknown"
+    assert (await history.list_nights(connection, ["991"], None, MORNING))["991"][0].state == "unknown"
 
 
 async def test_a_short_outage_spoils_no_night(connection) -> None:
     outage = Issue("991", IssueKind.LMS_WAITS, 1, "LMS_UNAVAILABLE", MORNING - timedelta(minutes=30))
-    await past.record_night_issues(connection, [outage], MORNING)
-    assert (await past.list_nights(connection, ["991"], APPLIED, MORNING))["991"][0].state == "good"
-    await past.record_night_issues(connection, [outage], MORNING + timedelta(minutes=30))
-    assert (await past.list_nights(connection, ["991"], APPLIED, MORNING))["991"][0].state == "act"
+    await history.record_night_issues(connection, [outage], MORNING)
+    assert (await history.list_nights(connection, ["991"], APPLIED, MORNING))["991"][0].state == "good"
+    await history.record_night_issues(connection, [outage], MORNING + timedelta(minutes=30))
+    assert (await history.list_nights(connection, ["991"], APPLIED, MORNING))["991"][0].state == "act"
 
 
 async def read_grid(trust) -> list[str]:

@@ -9,8 +9,9 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
-from services.ingest import attention, figures
-from shared.attention.matters import IssueKind
+from services.ingest import attention
+from services.ingest import metrics
+from shared.attention.issues import IssueKind
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from shared.metrics.snapshot import FILES, LINES, TRUSTS
@@ -105,7 +106,7 @@ async def test_a_night_is_told_by_files_and_lines_and_names_every_trust(connecti
     await came(connection, "complete", "", 3, records=10, fates='{"16": 9, "96": 1}')
     await came(connection, "splitting", "", 2, records=7, fates='{"16": 3}')
     await came(connection, "complete", "", 30, records=50)
-    read = await figures.read_metrics(connection, TRUSTS_SERVED, NOW)
+    read = await metrics.read_metrics(connection, TRUSTS_SERVED, NOW)
     assert read[TRUSTS] == {("991", "Fern Valley"): 1, ("992", ""): 1}
     assert read[FILES] == {("991", "complete"): 1, ("991", "splitting"): 1}
     assert {key[1]: number for key, number in read[LINES].items() if number} == {

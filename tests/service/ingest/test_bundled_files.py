@@ -8,10 +8,10 @@ import pytest
 from sqlalchemy import text
 
 from services.ingest.source import SourceLine, FileOffset
-from services.ingest.splitting import files as splitter
+from services.ingest.splitting import splitter
 from services.ingest.splitting.bundling import BUNDLE_SIZE, Bundler
 from services.ingest.splitting.stalled import StalledFileMonitor
-from services.ingest.splitting.turns import BUNDLED_LIMIT_FACTOR, SplitLease
+from services.ingest.splitting.leases import BUNDLED_LIMIT_FACTOR, SplitLease
 from shared.bundles.bundle import decode_bundle
 from shared.db.engine import make_engine
 from shared.messaging.rabbitmq import RabbitBroker

@@ -15,7 +15,7 @@ from services.people import handlers as people_handlers
 from shared.errors import RecordError
 from shared.messaging.message import Message
 from shared.messaging.topology import DEAD
-from shared.retelling import retelling
+from shared.retelling import republisher
 from tests.e2e import feed
 from tests.e2e.trusts import Trust, open_trust
 
@@ -34,7 +34,7 @@ async def trust(tmp_path, monkeypatch) -> AsyncIterator[Trust]:
         await handle(self, messages)
 
     monkeypatch.setattr(people_handlers.PeopleHandlers, "on_records", refuse_one_person)
-    monkeypatch.setattr(retelling, "PAGE_SIZE", 2)
+    monkeypatch.setattr(republisher, "PAGE_SIZE", 2)
     (tmp_path / STATE).mkdir()
     with log_file(tmp_path):
         async with open_trust(tmp_path, VPD) as opened:

@@ -19,7 +19,7 @@ from esrbridge.embedded import as_role
 from sandbox.moodle.access import CAPABILITIES, FUNCTIONS
 from sandbox.moodle.http import create_app
 from sandbox.moodle.site import SERVICE_ACCOUNT, TOKEN, SandboxMoodle
-from services.ingest.arrival import keeping
+from services.ingest.arrival import accept
 from services.ingest.arrival.archive import Archive
 from services.ingest.lms import report_store as moodle_ledger
 from services.ingest.lms.readers import FeedPoller
@@ -28,14 +28,14 @@ from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.config.lms import LmsSettings
 from shared.db.engine import make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.files import native_profile, read_completions
 from shared.lms.products.moodle import reader as moodle_reader
 from shared.lms.products.moodle import report as moodle_report
 from shared.lms.products.moodle.product import Moodle
 from shared.lms.products.moodle.settings import MoodleCompletions, MoodleSettings
 from shared.messaging.memory import MemoryBroker
-from shared.transport.rounds import PollSettings
+from shared.transport.poller import PollSettings
 
 START = int(datetime(2026, 3, 3, 6, tzinfo=UTC).timestamp())
 HOUR, DAY = 3600, 86400
@@ -398,7 +398,7 @@ async def test_a_file_that_cannot_be_kept_is_handed_in_later_and_not_forgotten(
         raise OSError(28, "No space left on device")
 
     with monkeypatch.context() as broken:
-        broken.setattr(keeping, "write_atomically", full)
+        broken.setattr(accept, "write_atomically", full)
         with pytest.raises(OSError, match="No space"):
             await desk.read(later=HOUR)
     assert await desk.taken() == []

@@ -15,11 +15,11 @@ from shared import events
 from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.products.moodle.product import Moodle
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
-from shared.transport.rounds import PollSettings
+from shared.transport.poller import PollSettings
 from tests.service.console.web.rig import NOON
 
 

@@ -10,20 +10,20 @@ import pytest
 from sqlalchemy import select, text
 
 from esrbridge.embedded import as_role
-from sandbox.totara.certifications.file import UploadSettings
+from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.site import SandboxTotara
-from services.competency.reading import parse_fact
+from services.competency.record_parsing import parse_fact
 from services.ingest import store
 from services.ingest.lms.files import LmsFileSource
 from services.ingest.schema import FILES
-from services.ingest.splitting import reported
-from services.ingest.splitting.files import CHUNK_RECORDS, FileSplitter
+from services.ingest.splitting import report_diff
+from services.ingest.splitting.splitter import CHUNK_RECORDS, FileSplitter
 from services.ingest.store import AnyRow
 from shared import records
 from shared.accounting import Fate
 from shared.clock import LONDON, FixedClock
 from shared.db.engine import make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import BrokerRefusedError
 from shared.lms.files import load_lms_profile
 from shared.messaging.memory import MemoryBroker
@@ -210,7 +210,7 @@ async def test_an_empty_report_says_that_the_few_there_were_are_gone(ingest: Ing
 async def test_a_report_that_leaves_out_many_is_believed_when_the_next_one_does_so_too(
     ingest: Ingest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(reported, "MAX_REMOVED_ROWS", 1)
+    monkeypatch.setattr(report_diff, "MAX_REMOVED_ROWS", 1)
     rows = [f"999-{number},FIRE,Assigned,," for number in range(6)]
     await ingest.night(*rows)
     assert await ingest.night(*rows[:3]) == []  # cut short

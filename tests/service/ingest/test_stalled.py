@@ -2,7 +2,7 @@
 
 import pytest
 
-from services.ingest.splitting import files as splitter
+from services.ingest.splitting import splitter
 from services.ingest.splitting.stalled import StalledFileMonitor
 from shared.messaging.message import Message
 from tests.service.ingest.test_turns import Ingest, ingest

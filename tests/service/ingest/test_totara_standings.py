@@ -18,7 +18,7 @@ from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.events import CertificationsListed, decode
 from shared.lms.products.totara.product import Totara
-from shared.transport.rounds import PollSettings
+from shared.transport.poller import PollSettings
 from tests.service.ingest.test_reports import Ingest, ingest
 
 __all__ = ["ingest"]

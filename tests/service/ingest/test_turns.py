@@ -16,16 +16,16 @@ from sqlalchemy import select, text
 from esrbridge.embedded import as_role
 from services.ingest.schema import FILES
 from services.ingest.source import FileCheckResult, SourceLine, FileOffset
-from services.ingest.splitting import files as splitter
-from services.ingest.splitting import turns
-from services.ingest.splitting.files import MAX_IN_FLIGHT_SHARED, MAX_INVALID_PER_TURN, MAX_IN_FLIGHT, REFILL_DIVISOR, CHUNK_RECORDS, MAX_RECORDS_PER_TURN, FileSplitter
+from services.ingest.splitting import splitter
+from services.ingest.splitting import leases
+from services.ingest.splitting.splitter import MAX_IN_FLIGHT_SHARED, MAX_INVALID_PER_TURN, MAX_IN_FLIGHT, REFILL_DIVISOR, CHUNK_RECORDS, MAX_RECORDS_PER_TURN, FileSplitter
 from services.ingest.splitting.pipeline import MAX_UNCONFIRMED_CHUNKS
-from services.ingest.splitting.steps import MAX_CHUNK_BYTES
+from services.ingest.splitting.chunks import MAX_CHUNK_BYTES
 from services.ingest.store import AnyRow
 from shared.accounting import Fate
 from shared.clock import FixedClock
 from shared.db.engine import make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import BrokerRefusedError, BrokerUnavailableError, FileRefusedError
 from shared.esr.faults import Fault, FileCode, RecordCode
 from shared.messaging.memory import MemoryBroker
@@ -341,13 +341,13 @@ async def test_a_note_that_fails_between_two_turns_loses_no_fate(
 ) -> None:
     await ingest.let_in("A", MAX_RECORDS_PER_TURN + 5)
     ingest.source.odd[3] = line(3, ignored=Fate.IGNORED_LIST_OF_VALUES)
-    keep_place = turns.save_checkpoint
+    keep_place = leases.save_checkpoint
 
     async def fail_once(*said: Any) -> int | None:
-        monkeypatch.setattr(turns, "save_checkpoint", keep_place)
+        monkeypatch.setattr(leases, "save_checkpoint", keep_place)
         raise ConnectionError("gone")
 
-    monkeypatch.setattr(turns, "save_checkpoint", fail_once)
+    monkeypatch.setattr(leases, "save_checkpoint", fail_once)
     with pytest.raises(ConnectionError):
         await ingest.splitter().run()
     assert (await ingest.file("A")).position == 0
@@ -487,7 +487,7 @@ async def test_a_claim_takes_the_one_file_that_it_returns_however_it_is_planned(
     async with ingest.work.engine.begin() as connection:
         for way in without:
             await connection.execute(text(f"SET LOCAL enable_{way} = off"))
-        turn = await turns.claim(connection, ["991"], CLAIM, turns.InFlightLimits(alone=MAX_RECORDS_PER_TURN, among_others=MAX_RECORDS_PER_TURN))
+        turn = await leases.claim(connection, ["991"], CLAIM, leases.InFlightLimits(alone=MAX_RECORDS_PER_TURN, among_others=MAX_RECORDS_PER_TURN))
         taken = (await connection.scalars(select(FILES.c.name).where(FILES.c.status == "splitting"))).all()
     assert turn is not None
     assert taken == [turn.name]

@@ -10,12 +10,12 @@ from sqlalchemy import text
 
 from esrbridge.embedded import as_role
 from services.ingest.arrival.archive import Archive
-from services.ingest.arrival.door import InboxScanner
+from services.ingest.arrival.inbox_scanner import InboxScanner
 from services.ingest.lms.files import LmsFileSource
 from services.ingest.non_staff.files import NonStaffFileSource
 from shared.clock import FixedClock
 from shared.db.engine import make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.files import native_profile
 from shared.messaging.memory import MemoryBroker
 

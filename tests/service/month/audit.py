@@ -9,7 +9,7 @@ from sqlalchemy import text
 from esrbridge.embedded import Bridge
 from sandbox.esr.format import NEVER, split_lines, parse_name, split_record, parse_fields
 from services.outbound.towards_esr import store as towards_esr
-from services.outbound.towards_esr.held import CompletionItem, possibly_loaded, has_own_record, loaded_references, possibly_removed
+from services.outbound.towards_esr.esr_state import CompletionItem, possibly_loaded, has_own_record, loaded_references, possibly_removed
 from tests.service.month.world import Trust
 
 SETTLED: Final = {"confirmed", "withdrawn", "held_by_esr", "withheld", "settled", "rejected", "unsendable"}

@@ -14,9 +14,9 @@ from services.people.schema import METADATA, NIGHT_RUNS, NIGHTS
 from shared.clock import FixedClock
 from shared.config import CompletionPolicy, TrustConfig
 from shared.db.engine import make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
-from shared.nights.duties import ScheduledTask, StepRun
+from shared.nights.tasks import ScheduledTask, StepRun
 from shared.nights.runner import Scheduler
 from shared.nights.schedule import Step
 

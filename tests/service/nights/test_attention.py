@@ -4,9 +4,9 @@ from collections.abc import Mapping
 
 from shared.clock import FixedClock
 from shared.errors import StorageUnavailableError
-from shared.nights.duties import StepRun
+from shared.nights.tasks import StepRun
 from shared.service.component import Component
-from shared.service.measuring import create_metrics_task
+from shared.service.metrics_collector import create_metrics_task
 from tests.service.nights.rig import MORNING, VPD, Worker, at, replica, trust
 
 

@@ -18,7 +18,7 @@ from sqlalchemy.engine import Engine
 from services.people.schema import NIGHTS
 from shared.clock import FixedClock
 from shared.errors import DecisionError, StorageUnavailableError
-from shared.nights.duties import StepRun
+from shared.nights.tasks import StepRun
 from shared.nights.store import SchedulerStore
 from tests.service.nights.rig import MORNING, VPD, Rig, Worker, at, each, evening, replica, trust
 from tests.support.waiting import TIMEOUT_SECONDS, eventually

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from services.outbound import nightly
+from services.outbound import scheduled_tasks
 from services.outbound.locks import trust_lock
 from services.outbound.schema import METADATA
 from shared.nights.runner import Scheduler
-from shared.profiles import load_profiles
+from shared.trust_profiles import load_profiles
 from tests.service.outbound.towards_esr.bench import VPD, CompletionBench, completion_bench
 from tests.support.waiting import eventually
 
@@ -28,7 +28,7 @@ async def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> 
 def nights(bench: CompletionBench) -> Scheduler:
     """A replica."""
     profiles = load_profiles([bench.trust])
-    return Scheduler(bench.work, [bench.trust], [nightly.build_completion_task(bench.files, profiles)], METADATA)
+    return Scheduler(bench.work, [bench.trust], [scheduled_tasks.build_completion_task(bench.files, profiles)], METADATA)
 
 
 async def states(bench: CompletionBench) -> list[str]:
@@ -47,7 +47,7 @@ async def test_the_step_writes_the_nights_file_and_delivers_it(bench: Completion
 async def test_the_step_is_not_done_while_somebody_else_writes_for_the_trust(
     bench: CompletionBench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(nightly, "POLL_INTERVAL_SECONDS", 0.01)
+    monkeypatch.setattr(scheduled_tasks, "POLL_INTERVAL_SECONDS", 0.01)
     await bench.complete()
     async with trust_lock(bench.work.engine, "completions", VPD) as free:
         assert free
@@ -63,7 +63,7 @@ async def test_the_step_is_not_done_while_somebody_else_writes_for_the_trust(
 async def test_a_step_that_waits_for_ever_is_broken_off_and_tried_again(
     bench: CompletionBench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(nightly, "POLL_INTERVAL_SECONDS", 0.01)
+    monkeypatch.setattr(scheduled_tasks, "POLL_INTERVAL_SECONDS", 0.01)
     await bench.complete()
     stuck = nights(bench)
     with monkeypatch.context() as patch:

@@ -13,15 +13,15 @@ from sqlalchemy.engine import make_url
 from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
 from services.outbound.handlers import OutboundHandlers
-from services.outbound.lms.site import LmsDrivers
+from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.reconcile import Reconciler
-from services.outbound.trust import TrustReconciler
+from services.outbound.trust_reconciler import TrustReconciler
 from shared import events
 from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from shared.db.migrate import login
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import Cause, Event, Person
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.messaging.memory import MemoryBroker

@@ -8,8 +8,8 @@ import pytest
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts import due
-from services.outbound.accounts.due import WorkQuery
+from services.outbound.accounts import pending
+from services.outbound.accounts.pending import WorkQuery
 from shared.db.engine import make_engine
 from tests.service.plans import most_rows, never_analysed
 
@@ -49,7 +49,7 @@ async def gate(connection: AsyncConnection, upto: int, vpd: str = "991", stream:
 
 
 async def told(connection: AsyncConnection, *vpds: str, jobs: bool = True, held: bool = False) -> set[str]:
-    return await due.find_trusts_with_work(connection, dict.fromkeys(vpds or ("991", "992"), WorkQuery(jobs, held)), DAY, NOW)
+    return await pending.find_trusts_with_work(connection, dict.fromkeys(vpds or ("991", "992"), WorkQuery(jobs, held)), DAY, NOW)
 
 
 async def test_an_account_is_due_once_its_file_is_accounted_for_and_only_in_its_trust(
@@ -149,4 +149,4 @@ async def test_what_a_file_that_still_comes_in_has_brought_is_not_read_also_wher
     if known:
         await outbound.execute(text("ANALYZE outbound.accounts, outbound.deliveries"))
     said: Mapping[str, Any] = {"vpds": ["991", "992"], "jobs": [True] * 2, "held": [False] * 2, "day": DAY, "now": NOW}
-    assert await most_rows(outbound, due._TRUSTS, said) < 100
+    assert await most_rows(outbound, pending._TRUSTS, said) < 100

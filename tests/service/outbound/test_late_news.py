@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy import text
 
 from sandbox.lms.operations import Adopt, Reactivate, UpdateAccount
-from services.outbound.lms import refused
+from services.outbound.lms import refusals
 from services.outbound.lms.deferred_results import DeferredResultHandler
 from shared import events
 from shared.lms.writer_port import OperationResult, DeferredResult
@@ -81,7 +81,7 @@ async def test_an_account_of_which_a_change_was_refused_late_is_sent_again_and_c
 async def test_an_account_that_was_not_closed_after_all_is_closed_the_next_day(
     bench: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(refused, "DAILY_SAMPLE_SIZE", 0)  # as where refusals are always known late
+    monkeypatch.setattr(refusals, "DAILY_SAMPLE_SIZE", 0)  # as where refusals are always known late
     async with bench() as outbound:
         await outbound.night(somebody())
         await outbound.night(somebody(state="leaver", revision=2, termination_date="2026-03-02"))

@@ -7,7 +7,7 @@ import pytest
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.learning import due
+from services.outbound.learning import pending
 from shared.db.engine import make_engine
 from tests.service.plans import most_rows, never_analysed
 
@@ -45,9 +45,9 @@ async def test_a_batch_does_not_read_all_that_is_wanted(outbound: AsyncConnectio
     if known:
         await outbound.execute(text("ANALYZE outbound.accounts, outbound.deliveries"))
     said = {"vpd": "999", "day": "2026-03-03", "rows": ROWS}
-    assert await most_rows(outbound, due._PENDING, said) <= 2 * ROWS
+    assert await most_rows(outbound, pending._PENDING, said) <= 2 * ROWS
 
 
 async def test_people_come_whole_and_what_is_withdrawn_first(outbound: AsyncConnection) -> None:
-    rows = await due.load_pending_deliveries(outbound, "999", date(2026, 3, 3), 5)
+    rows = await pending.load_pending_deliveries(outbound, "999", date(2026, 3, 3), 5)
     assert [(row.person_id, row.key) for row in rows] == [("1", "2"), ("10", "2"), ("1", "3"), ("10", "3"), ("1", "1")]

@@ -7,11 +7,11 @@ import httpx2
 import pytest
 from fastapi import FastAPI
 
-from sandbox.lms.values import SandboxResult
+from sandbox.lms.validation import SandboxResult
 from services.outbound.accounts.api import make_people_router
-from services.outbound.lms import refused
+from services.outbound.lms import refusals
 from shared import events
-from shared.attention.matters import IssueKind
+from shared.attention.issues import IssueKind
 from shared.db.engine import TrustReader
 from shared.lms.writer_port import DeferredResult
 from tests.service.outbound.accounts.conftest import many, suspended
@@ -78,7 +78,7 @@ async def test_a_refusal_is_told_once_however_often_it_is_repeated_and_again_whe
 async def test_each_reason_is_put_to_the_test_by_a_few_and_all_follow_when_the_lms_takes_one(
     bench: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(refused, "DAILY_SAMPLE_SIZE", 1)
+    monkeypatch.setattr(refusals, "DAILY_SAMPLE_SIZE", 1)
     async with bench() as outbound:
         lms = Refusing(outbound, monkeypatch, "ensure_account")
         await outbound.night(*many(5))
@@ -122,7 +122,7 @@ async def test_accounts_that_could_not_be_closed_do_not_keep_those_of_others_ope
 async def test_a_refused_change_does_not_keep_an_account_open_beyond_its_day(
     bench: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(refused, "DAILY_SAMPLE_SIZE", 0)
+    monkeypatch.setattr(refusals, "DAILY_SAMPLE_SIZE", 0)
     async with bench(accounts={"suspend_after_days": 30}) as outbound:
         await outbound.night(somebody())
         Refusing(outbound, monkeypatch, "update_account")
@@ -161,7 +161,7 @@ async def test_refused_training_needs_somebody_all_the_time_until_the_lms_takes_
         refusal = (IssueKind.LEARNING_REFUSED, 1, (await states(outbound))["12000002"][1])
         assert await told(outbound) == {refusal}
         async with outbound.work.engine.begin() as connection:
-            await refused.retry_all(connection, VPD)
+            await refusals.retry_all(connection, VPD)
         assert await told(outbound) == {refusal}
         await outbound.settle()
         assert await told(outbound) == {refusal}

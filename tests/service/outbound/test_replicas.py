@@ -11,7 +11,7 @@ from sqlalchemy import text
 from sandbox.totara.http import create_app as totara_app
 from sandbox.totara.site import SandboxTotara
 from services.outbound.lms.circuit import MAX_BACKOFF_SECONDS
-from services.outbound.lms.site import LmsDrivers
+from services.outbound.lms.drivers import LmsDrivers
 from shared.config import TrustConfig
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
 from tests.service.outbound.bench import somebody, wait

@@ -14,7 +14,7 @@ from sqlalchemy.exc import DBAPIError
 from esrbridge.embedded import as_role
 from services.outbound.lms.circuit import MISCONFIGURED_BACKOFF_SECONDS
 from services.outbound.lms.driver_store import DriverStore, DriverStateStorage
-from services.outbound.lms.site import create_drivers
+from services.outbound.lms.drivers import create_drivers
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from tests.service.outbound.bench import somebody, wait

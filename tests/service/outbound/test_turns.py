@@ -8,7 +8,7 @@ from typing import Any
 from sandbox.moodle.http import create_app as moodle_app
 from sandbox.moodle.site import TOKEN
 from sandbox.totara.http import create_app as totara_app
-from services.outbound.lms.site import LmsDrivers
+from services.outbound.lms.drivers import LmsDrivers
 from shared.config import TrustConfig
 from shared.lms.products.moodle.writer import MoodleRest
 from shared.lms.products.sandbox.writer import SandboxDriver

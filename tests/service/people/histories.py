@@ -19,14 +19,14 @@ from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
 from services.competency.handlers import CompetencyHandlers
 from services.outbound.handlers import OutboundHandlers
-from services.outbound.lms.site import LmsDrivers
+from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.reconcile import Reconciler
-from services.outbound.trust import TrustReconciler
+from services.outbound.trust_reconciler import TrustReconciler
 from services.people.handlers import PeopleHandlers
 from shared import events, records
 from shared.clock import FixedClock
 from shared.config import BridgeConfig, TrustConfig
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import Cause
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.messaging.memory import MemoryBroker

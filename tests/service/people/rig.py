@@ -16,7 +16,7 @@ from shared import records
 from shared.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import DuplicatePersonSuspected, Event, HierarchyChanged, Person, PersonEvent, decode
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message

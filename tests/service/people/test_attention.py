@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from services.people import attention
-from shared.attention.matters import IssueKind
+from shared.attention.issues import IssueKind
 from shared.config import TrustConfig
 from tests.service.people.rig import VPD, Rig, assignment, person, rigged
 

@@ -9,10 +9,10 @@ import pytest
 from services.ingest.source import SourceLine, FileOffset
 from services.ingest.splitting import bundling
 from services.ingest.splitting.bundling import Bundler
-from services.ingest.splitting.turns import SplitLease
+from services.ingest.splitting.leases import SplitLease
 from shared import records
 from shared.accounting import Fate
-from shared.bundles.known import UnchangedRecordFilter
+from shared.bundles.unchanged_filter import UnchangedRecordFilter
 from shared.errors import RecordError
 from shared.messaging.message import Message
 from tests.service.people.draws import LAST, emptied, history

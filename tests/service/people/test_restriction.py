@@ -8,7 +8,7 @@ import pytest
 
 from services.people import store
 from services.people.deriver import NO_CAUSE
-from services.people.reading import parse_deletion, parse_fact
+from services.people.record_parsing import parse_deletion, parse_fact
 from shared import records
 from shared.db.facts import FactStore
 from shared.errors import DecisionError

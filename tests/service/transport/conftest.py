@@ -17,18 +17,18 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.embedded import as_role
 from services.ingest.arrival.archive import Archive
-from services.ingest.arrival.collect import FileCollector
-from services.ingest.arrival.door import InboxScanner
+from services.ingest.arrival.collector import FileCollector
+from services.ingest.arrival.inbox_scanner import InboxScanner
 from services.ingest.non_staff.files import NonStaffFileSource
-from services.outbound.delivery.files import FileDeliverer
+from services.outbound.delivery.deliverer import FileDeliverer
 from shared.clock import FixedClock
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.lms import LmsSettings
 from shared.config_types.connections import Connection
 from shared.db.engine import make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
-from shared.transport.rounds import PollSettings
+from shared.transport.poller import PollSettings
 from tests.integration.transport.servers import SERVERS, Server, ftps, make_key, openssh
 
 CLOCK = FixedClock(datetime(2026, 3, 3, 6, tzinfo=UTC))

@@ -8,12 +8,12 @@ import pytest
 from sqlalchemy import event, insert, select
 
 from esrbridge.local.processes import free_ports
-from services.ingest.arrival.collect import FileCollector
-from services.ingest.arrival.door import InboxScanner
+from services.ingest.arrival.collector import FileCollector
+from services.ingest.arrival.inbox_scanner import InboxScanner
 from services.ingest.schema import COLLECTED
 from shared.config_types.connections import Connection
 from shared.errors import StorageUnavailableError
-from shared.transport.rounds import PollSettings
+from shared.transport.poller import PollSettings
 from tests.integration.transport.servers import Cable, Server, ftps
 from tests.service.transport.conftest import (
     BIG,

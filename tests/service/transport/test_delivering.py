@@ -8,10 +8,10 @@ import pytest
 from sqlalchemy import select
 
 from esrbridge.local.processes import free_ports
-from services.ingest.arrival.collect import FileCollector
-from services.outbound.delivery.files import FileDeliverer
+from services.ingest.arrival.collector import FileCollector
+from services.outbound.delivery.deliverer import FileDeliverer
 from services.outbound.schema import DELIVERED
-from shared.transport.rounds import PollSettings
+from shared.transport.poller import PollSettings
 from tests.integration.transport.servers import SERVERS, Cable, Server, openssh
 from tests.service.transport.conftest import BIG, Deliver, Now, Open, all_of, carried, config, names, put, without, work
 from tests.support.disks import small_disk

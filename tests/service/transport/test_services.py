@@ -17,7 +17,7 @@ from services.ingest import main as ingest
 from services.outbound import main as outbound
 from shared.config import BridgeConfig
 from shared.db.engine import TrustReader
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.service.component import Component, Context
 from shared.service.loops import ServiceLoops

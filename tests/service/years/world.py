@@ -19,22 +19,22 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from sandbox.totara.certifications.file import UploadSettings
+from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.site import SandboxTotara
 from services.competency.handlers import CompetencyHandlers
-from services.outbound.accounts import due
+from services.outbound.accounts import pending
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.circuit import BUSY_BACKOFF_SECONDS
-from services.outbound.lms.site import LmsDrivers
+from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.reconcile import Reconciler
 from services.outbound.towards_esr import store
 from services.outbound.towards_esr.rules import decide_next_step
-from services.outbound.trust import TrustReconciler
+from services.outbound.trust_reconciler import TrustReconciler
 from shared import events, records
 from shared.clock import LONDON, FixedClock
 from shared.config import BridgeConfig, CompletionPolicy, TrustConfig
 from shared.config.mappings import MappingSet
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.products.totara.completion_upload.writer import CompletionUpload
 from shared.lms.products.totara.drop_folder import LocalDropFolder
 from shared.lms.products.totara.settings import CompletionUploadSettings
@@ -310,7 +310,7 @@ async def make_world(
 
     async def held(idnumber: str) -> Account | None:
         async with engines["outbound"].connect() as connection:
-            return await due.load_last_accepted(connection, VPD, idnumber)
+            return await pending.load_last_accepted(connection, VPD, idnumber)
 
     upload = CompletionUpload(CompletionUploadSettings(), VPD, LocalDropFolder(ready, ready), clock, held)
 

@@ -11,10 +11,10 @@ from typer.main import get_command
 
 from esrbridge.cli import app
 from esrbridge.folder import select_trusts, select_single_vpd
-from esrbridge.reports.steps import COMMAND_BY_ISSUE_KIND, next_step
+from esrbridge.reports.next_steps import COMMAND_BY_ISSUE_KIND, next_step
 from esrbridge.reports.text import print_report, print_service_report
 from esrbridge.targets.target import Target
-from shared.attention.matters import IssueKind
+from shared.attention.issues import IssueKind
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.console import GET_ATTENTION
 from shared.errors import ConfigurationError

@@ -157,7 +157,7 @@ def test_a_file_that_was_noted_but_not_written_is_written_by_the_next_call(
     esr = SandboxEsr(tmp_path / "esr.sqlite", "999")
     esr.populate(20, START)
     with monkeypatch.context() as patch:
-        patch.setattr("sandbox.esr.mail.write_atomically", _no_disk)
+        patch.setattr("sandbox.esr.file_log.write_atomically", _no_disk)
         with pytest.raises(OSError, match="disk gone"):
             esr.write_full(tmp_path / "out", START)
     assert contents(tmp_path) == {}

@@ -2,8 +2,8 @@
 
 from datetime import UTC, datetime, timedelta
 
-from shared.attention.figures import build_issue_gauges
-from shared.attention.matters import Issue, IssueKind
+from shared.attention.gauges import build_issue_gauges
+from shared.attention.issues import Issue, IssueKind
 from shared.metrics.registry import Metrics
 
 NOW = datetime(2026, 3, 3, 6, tzinfo=UTC)

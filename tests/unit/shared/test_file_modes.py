@@ -8,7 +8,7 @@ import pytest
 from esrbridge.commands.compliance import _write_report
 from services.ingest.arrival.archive import Archive
 from shared.config_types.connections import Connection
-from shared.files import write_atomically
+from shared.atomic_files import write_atomically
 from shared.lms.products.totara.drop_folder import create_drop_folder
 from shared.transport.folder import _write
 from shared.transport.local import AtomicDownload

@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from shared.config.reading import read_settings
+from shared.config.loading import read_settings
 from shared.settings.secrets import check_secrets
 
 TOKEN = "canary-token-of-a-sender"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from shared.config.reading import read_settings
+from shared.config.loading import read_settings
 from shared.settings.merging import StoredPart, attribute_faults
 from shared.settings.parts import split_config
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from services.people.choices import parse_settings
+from services.people.restriction_store import parse_settings
 from shared.config.mappings import mappings_from_json
 from shared.errors import DecisionError
 from shared.settings.parts import CONSOLE, build_config

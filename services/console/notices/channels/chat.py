@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from services.console.notices.channels.failures import NOT_SENT, TIMEOUT_SECONDS, DeliveryFailure
-from services.console.notices.words import NotificationText
+from services.console.notices.messages import NotificationText
 from shared.errors import ConfigurationError
 from shared.network.tls import NOT_TRUSTED, ca_bundle_path
 from shared.saved.secrets import read_secret

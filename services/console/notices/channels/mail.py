@@ -14,8 +14,8 @@ from typing import Final
 from services.console.notices.channels.failures import REFUSED, TIMEOUT_SECONDS, DeliveryError, DeliveryFailure
 from services.console.notices.channels.oauth import AccessTokenCache
 from services.console.notices.channels.threads import run_in_own_thread
-from services.console.notices.words import NotificationText
-from shared.config.notices import MailServer
+from services.console.notices.messages import NotificationText
+from shared.config.notifications import MailServer
 from shared.errors import ConfigurationError
 from shared.network.tls import get_shared_ssl_context
 from shared.saved.secrets import read_secret

@@ -8,7 +8,7 @@ import httpx2
 from pydantic import BaseModel, Field, ValidationError
 
 from services.console.notices.channels.failures import NOT_SENT, TIMEOUT_SECONDS, DeliveryError, DeliveryFailure
-from shared.config.notices import MailOAuth
+from shared.config.notifications import MailOAuth
 from shared.network.http_client import create_external_client
 from shared.saved.secrets import read_secret
 

@@ -11,7 +11,7 @@ import httpx2
 from standardwebhooks.webhooks import Webhook
 
 from services.console.notices.channels.failures import TIMEOUT_SECONDS, DeliveryFailure
-from services.console.notices.words import NotificationText
+from services.console.notices.messages import NotificationText
 from shared.errors import ConfigurationError
 from shared.network.http_client import create_external_client
 from shared.saved.secrets import read_secret

@@ -7,12 +7,12 @@ from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response, StreamingResponse
 
-from services.console import trail
-from services.console.trail import AuditFilter, AuditCursor
-from services.console.web.days import DATE_FORMAT_MESSAGE, parse_form_date
-from services.console.web.doing import load_person_hasher
-from services.console.web.sheets import attachment_headers
-from services.console.web.site import PageRequest
+from services.console import audit_trail
+from services.console.audit_trail import AuditFilter, AuditCursor
+from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
+from services.console.web.page_helpers import load_person_hasher
+from services.console.web.downloads import attachment_headers
+from services.console.web.context import PageRequest
 from shared.clock import LONDON
 from shared.spreadsheets import write_csv
 
@@ -40,7 +40,7 @@ async def list_entries(context: PageRequest, field_error: tuple[str, str] | None
     problem = field_error or problem
     cursor = AuditCursor.parse(context.asked("before"))
     async with context.site.reader.trust(context.vpd) as connection:
-        rows = await trail.list_entries(connection, context.vpd, query, before=cursor, limit=PAGE_SIZE + 1)
+        rows = await audit_trail.list_entries(connection, context.vpd, query, before=cursor, limit=PAGE_SIZE + 1)
     filters = {name: context.asked(name) for name in ("who", "deed", "about", "source", "since", "until")}
     return context.page(
         "audit.html",
@@ -49,7 +49,7 @@ async def list_entries(context: PageRequest, field_error: tuple[str, str] | None
         rows=[_display_row(row) for row in rows[:PAGE_SIZE]],
         said=filters,
         filtered=any(filters.values()),
-        before=str(trail.make_cursor(rows[PAGE_SIZE - 1])) if len(rows) > PAGE_SIZE else "",
+        before=str(audit_trail.make_cursor(rows[PAGE_SIZE - 1])) if len(rows) > PAGE_SIZE else "",
         paged=cursor is not None,
         problem=problem,
     )
@@ -72,7 +72,7 @@ async def download(context: PageRequest) -> Response:
 
     async def stream_csv() -> AsyncIterator[str]:
         yield write_csv([COLUMNS])
-        async for rows in trail.iter_pages(context.site.reader, context.vpd, query):
+        async for rows in audit_trail.iter_pages(context.site.reader, context.vpd, query):
             yield write_csv([_csv_row(row) for row in rows])
 
     name = f"audit-{context.vpd}-{context.site.clock.today()}.csv"

@@ -8,7 +8,7 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.access.rights import Right
-from services.console.web.doing import (
+from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
     fetch_json,
@@ -16,7 +16,7 @@ from services.console.web.doing import (
     form_field,
     form_reason,
 )
-from services.console.web.site import Page, PageError, PageRequest
+from services.console.web.context import Page, PageError, PageRequest
 from shared.contracts import people
 from shared.json_types import Json
 from shared.network.service_client import RefusedError

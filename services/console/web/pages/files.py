@@ -4,15 +4,15 @@ from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.deciding import DECISION_LABELS, SUCCESS_MESSAGES, available_decisions
-from services.console.web.doing import (
+from services.console.web.file_decisions import DECISION_LABELS, SUCCESS_MESSAGES, available_decisions
+from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
     form_field,
     form_reason,
 )
-from services.console.web.night import RUNNING_STATUSES, date_in_file_name, file_cursor
-from services.console.web.site import PageError, PageRequest
+from services.console.web.night_summary import RUNNING_STATUSES, date_in_file_name, file_cursor
+from services.console.web.context import PageError, PageRequest
 from shared.contracts import ingest
 from shared.contracts.operation import AnyOperation
 from shared.network.service_client import NotFoundError, RefusedError, ServiceError

@@ -5,9 +5,9 @@ from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web import deciding
-from services.console.web.deciding import available_decisions
-from services.console.web.doing import (
+from services.console.web import file_decisions
+from services.console.web.file_decisions import available_decisions
+from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
     audit_as,
@@ -17,7 +17,7 @@ from services.console.web.doing import (
     form_field,
     form_reason,
 )
-from services.console.web.site import Page, PageRequest
+from services.console.web.context import Page, PageRequest
 from shared.contracts import accounts, ingest
 from shared.contracts.operation import AnyOperation
 from shared.json_types import Json
@@ -30,7 +30,7 @@ MAX_HELD_FILES: Final = 1000
 SUCCESS_MESSAGES: Final = {
     "release": "They are released: the accounts are closed within minutes. What comes later is not released.",
     "refuse": "It is written down. They stay held until what brought them is put right.",
-    **{f"file-{name}": words for name, words in deciding.SUCCESS_MESSAGES.items()},
+    **{f"file-{name}": words for name, words in file_decisions.SUCCESS_MESSAGES.items()},
 }
 DECIDED: Final = {"release": "released", "refuse": "refused"}
 CHOICES: Final = (
@@ -110,7 +110,7 @@ async def decide_file(context: PageRequest) -> Response:
     """Release or discard a held file."""
     name, decision, why = str(context.request.path_params["name"]), form_field(context, "decision"), form_reason(context)
     form_id = form_field(context, "place", 20) or "file-1"
-    if decision not in deciding.DECISION_LABELS:
+    if decision not in file_decisions.DECISION_LABELS:
         return await _render(context, 422, problem=(f"{form_id}-decision", "Choose what to do"))
     if not why:
         return await _render(context, 422, problem=(f"{form_id}-why", REASON_REQUIRED_MESSAGE))

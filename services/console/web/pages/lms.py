@@ -6,15 +6,15 @@ from typing import Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.access.rights import Right
-from services.console.web.doing import (
+from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
     fetch_optional,
     fetch_optional_json,
     form_reason,
 )
-from services.console.web.site import Page, PageRequest
-from shared.attention.matters import IssueKind
+from services.console.web.context import Page, PageRequest
+from shared.attention.issues import IssueKind
 from shared.config import TrustConfig
 from shared.contracts import accounts, common, outbound
 from shared.network.service_client import RefusedError

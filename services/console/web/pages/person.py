@@ -6,13 +6,13 @@ from typing import Any, Final
 
 from starlette.responses import JSONResponse, Response
 
-from services.console import person_file
-from services.console.web.doing import (
+from services.console import subject_access
+from services.console.web.page_helpers import (
     load_person_hasher,
 )
-from services.console.web.sheets import attachment_headers, csv_response
-from services.console.web.site import PageError, PageRequest
-from services.console.web.words import explain_code_field
+from services.console.web.downloads import attachment_headers, csv_response
+from services.console.web.context import PageError, PageRequest
+from services.console.web.formatting import explain_code_field
 from shared.contracts import common
 from shared.contracts.people import SEARCH_PEOPLE
 from shared.network.service_client import NotFoundError, ServiceError
@@ -89,7 +89,7 @@ async def _build_export(context: PageRequest, person_id: str) -> dict[str, Any]:
         return [section.to_json() for section in data.sections]
 
     site = context.site
-    return await person_file.build_export(fetch_sections, site.reader, site.clock, context.vpd, person_id)
+    return await subject_access.build_export(fetch_sections, site.reader, site.clock, context.vpd, person_id)
 
 
 def _unavailable_error(service: str) -> PageError:
@@ -102,17 +102,17 @@ async def _record_audit(context: PageRequest, action: str, person_id: str, why: 
 
 
 def _as_json(_: PageRequest, export: dict[str, Any]) -> Response:
-    return JSONResponse(export, headers=attachment_headers(person_file.make_file_name(export, "json", _created_at(export))))
+    return JSONResponse(export, headers=attachment_headers(subject_access.make_file_name(export, "json", _created_at(export))))
 
 
 def _as_csv(_: PageRequest, export: dict[str, Any]) -> Response:
-    rows = [COLUMNS, *person_file.iter_values(export)]
-    return csv_response(person_file.make_file_name(export, "csv", _created_at(export)), rows)
+    rows = [COLUMNS, *subject_access.iter_values(export)]
+    return csv_response(subject_access.make_file_name(export, "csv", _created_at(export)), rows)
 
 
 def _as_html(context: PageRequest, export: dict[str, Any]) -> Response:
     html = context.site.templates.get_template("people/download.html").render(trust=context.trust, file=_display_export(export))
-    headers = attachment_headers(person_file.make_file_name(export, "html", _created_at(export)))
+    headers = attachment_headers(subject_access.make_file_name(export, "html", _created_at(export)))
     return Response(html, media_type="text/html", headers=headers)
 
 
@@ -133,7 +133,7 @@ def _display_export(export: dict[str, Any]) -> dict[str, Any]:
 
     def display_section(service: str, section: dict[str, Any]) -> dict[str, Any]:
         rows = (
-            [(name, value, explain_code_field(service, name, value)) for name, value in person_file.flatten(row)]
+            [(name, value, explain_code_field(service, name, value)) for name, value in subject_access.flatten(row)]
             for row in section["rows"]
         )
         return section | {"rows": list(rows)}
@@ -154,7 +154,7 @@ def _render(
     problem: tuple[str, str] | None = None,
     shown: bool = False,
 ) -> Response:
-    masked = [entry | {"title": SERVICE_TITLES[entry["service"]]} for entry in person_file.summarise_export(export)] if export else []
+    masked = [entry | {"title": SERVICE_TITLES[entry["service"]]} for entry in subject_access.summarise_export(export)] if export else []
     return context.page(
         "people/person.html",
         status,
@@ -162,7 +162,7 @@ def _render(
         person_id=export["person_id"] if export else "",
         masked=masked,
         file=_display_export(export) if export and shown else None,
-        not_included=person_file.NOT_INCLUDED,
+        not_included=subject_access.NOT_INCLUDED,
         found=people or [],
         problem=problem,
     )

@@ -5,15 +5,15 @@ from typing import Any, Final, Literal
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.dead_letters.checking import RecordValidator
+from services.console.dead_letters.validation import RecordValidator
 from services.console.dead_letters.search import Selection
 from services.console.domain import DeadLetterError, is_same_person
 from services.console.limits import DeadLetterLimits
 from services.console.runs.operations import list_items, list_operations, get_operation
 from services.console.runs.planning import RunOptions, BulkPlanner
 from services.console.web.access.rights import Right
-from services.console.web.pages import letters
-from services.console.web.site import Page, PageError, PageRequest
+from services.console.web.pages import dead_letter_pages
+from services.console.web.context import Page, PageError, PageRequest
 
 PAGE_SIZE: Final = 50
 MAX_PLAN_NUMBER: Final = 2**63 - 1
@@ -102,7 +102,7 @@ async def prepare(context: PageRequest) -> Response:
     """Show the form for choosing the action and rate for the selected records."""
     picked = tuple(value for name, value in sorted(context.form.items()) if name.startswith("pick-") and value)
     if context.form.get("which") != "all" and not picked:
-        return await letters.show_selection_error(context, "Choose at least one record, or plan for all that match")
+        return await dead_letter_pages.show_selection_error(context, "Choose at least one record, or plan for all that match")
     return _render_form(context, () if context.form.get("which") == "all" else picked)
 
 
@@ -120,7 +120,7 @@ async def create_plan(context: PageRequest) -> Response:
         problem = problem or ("why", "Say why, so that others can understand it later")
     if problem:
         return _render_form(context, ids, problem)
-    selection = Selection(ids=ids) if ids else Selection(search=letters.search_from_form(context.form))
+    selection = Selection(ids=ids) if ids else Selection(search=dead_letter_pages.search_from_form(context.form))
     try:
         plan = await _planner(context).plan(context.vpd, kind, selection, context.caller.who, why, pace, at_once=False)
     except DeadLetterError as error:
@@ -146,8 +146,8 @@ def _parse_pace(form: Mapping[str, str]) -> tuple[RunOptions, tuple[str, str] | 
 def _render_form(
     context: PageRequest, ids: tuple[str, ...], problem: tuple[str, str] | None = None, *, status: int = 0
 ) -> Response:
-    criteria, limits = letters.search_from_form(context.form), DeadLetterLimits()
-    search_fields = {name: str(getattr(criteria, name) or "") for name in letters.SEARCH_FIELDS}
+    criteria, limits = dead_letter_pages.search_from_form(context.form), DeadLetterLimits()
+    search_fields = {name: str(getattr(criteria, name) or "") for name in dead_letter_pages.SEARCH_FIELDS}
     return context.page(
         "dead_letters/run_new.html",
         status or (422 if problem else 200),

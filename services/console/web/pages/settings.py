@@ -8,7 +8,7 @@ from starlette.responses import Response
 
 from services.console.notices.health import list_failing_recipients
 from services.console.notices.recipients import list_hosting_channels, list_trust_channels
-from services.console.web.site import PageRequest
+from services.console.web.context import PageRequest
 from shared.errors import ConfigurationError
 from shared.esr.profile import load_profile
 

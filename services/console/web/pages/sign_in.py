@@ -9,7 +9,7 @@ from starlette.responses import RedirectResponse, Response
 from services.console.web.access.oidc import GroupsOmittedError, ProviderUnavailableError, SignInError
 from services.console.web.access.rights import Caller
 from services.console.web.access.sessions import NO_TRUST
-from services.console.web.site import PageError, PageRequest
+from services.console.web.context import PageError, PageRequest
 
 MAX_ATTEMPTS_PER_ACCOUNT: Final = 5
 MAX_ATTEMPTS_PER_IP: Final = 100

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from shared.clock import Clock
-from shared.files import write_atomically
+from shared.atomic_files import write_atomically
 from shared.lms.writer_port import (
     Account,
     OperationResult,

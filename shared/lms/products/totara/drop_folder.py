@@ -21,7 +21,7 @@ from shared.errors import (
     LmsUnavailableError,
     TransientError,
 )
-from shared.files import create_private_file
+from shared.atomic_files import create_private_file
 from shared.saved.names import is_ignored_name
 from shared.transport.port import Remote, Session
 from shared.transport.remote import LazyRemote

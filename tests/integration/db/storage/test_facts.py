@@ -15,7 +15,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from shared.accounting import Fate
 from shared.db.facts import StoreResult
 from shared.facts import Deletion, Fact, Version
-from shared.transient import is_transient
+from shared.transient_errors import is_transient
 from tests.integration.db.storage.conftest import FACTS, _trusts, fact, live, save
 
 

@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from shared.accounting import Fate
-from shared.db.news import select_changed_facts
+from shared.db.changed_facts import select_changed_facts
 from shared.facts import Fact
 from shared.records import Batch, Record
 from tests.integration.db.storage.conftest import FACTS, LEDGER, fact

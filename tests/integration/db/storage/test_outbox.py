@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from shared.db import outbox
 from shared.db.outbox import Outbox
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import BrokerRefusedError, BrokerUnavailableError
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message

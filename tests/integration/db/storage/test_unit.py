@@ -7,7 +7,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from services.outbound.locks import trust_lock
 from shared import events, outcomes
 from shared.accounting import Fate
-from shared.db.unit import MAX_REASON_LENGTH, UnitOfWorkFactory, describe_error
+from shared.db.unit_of_work import MAX_REASON_LENGTH, UnitOfWorkFactory, describe_error
 from shared.errors import LmsUnavailableError, RecordError
 from shared.events import Cause
 from shared.messaging.broker import Broker

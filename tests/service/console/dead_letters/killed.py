@@ -13,7 +13,7 @@ from services.console.runs.planning import BulkPlanner
 from services.console.runs.running import BulkRunner
 from shared.clock import LONDON, FixedClock
 from shared.db.engine import make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 

@@ -15,7 +15,7 @@ from esrbridge.embedded import as_role
 from services.console import audit, store
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.age import AgeMonitor
-from services.console.dead_letters.checking import RecordValidator
+from services.console.dead_letters.validation import RecordValidator
 from services.console.dead_letters.search import Search, Selection
 from services.console.handlers import ConsoleHandlers
 from services.console.limits import DeadLetterLimits
@@ -28,7 +28,7 @@ from shared.clock import LONDON, FixedClock
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.outbox import Outbox
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import BrokerUnavailableError
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message

@@ -11,7 +11,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
-from services.console.dead_letters import keeping
+from services.console.dead_letters import intake
 from shared.db.engine import make_engine
 from tests.service.conftest import Serve
 from tests.service.console.dead_letters.rig import NOON, QUEUE, record
@@ -45,7 +45,7 @@ async def keep(rows: Open, file: str, number: int, **more: Any) -> list[str]:
     async with rows() as connection:
         for one in made:
             letter = msgspec.structs.replace(one, message_id=f"{file}-{one.line:04}", **about)
-            await keeping.store_letters(connection, [letter], NOON)
+            await intake.store_letters(connection, [letter], NOON)
             ids.append(letter.message_id)
     return ids
 
@@ -93,7 +93,7 @@ async def test_a_letter_is_found_by_the_first_characters_of_its_id_when_no_other
 async def test_commands_take_the_ids_that_they_show_also_where_a_service_is_asked(serve: Serve, rows: Open) -> None:
     async with rows() as connection:
         letter = msgspec.structs.replace(record(2, "A!"), message_id="5ee" + 29 * "0", code="R103", queue=QUEUE)
-        await keeping.store_letters(connection, [letter], NOON)
+        await intake.store_letters(connection, [letter], NOON)
     async with serve("console") as running, listening(running) as there:
         listed = await there.run("dead list", "--trust", "991", "--code", "R103", "--limit", "1000")
         short = next(line.split()[0] for line in listed.splitlines() if line.startswith("5ee"))

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 from services.console import attention
 from services.console.dead_letters.search import Search, Selection
-from shared.attention.matters import IssueKind
+from shared.attention.issues import IssueKind
 from shared.config import TrustConfig
 from tests.service.console.dead_letters.rig import NOON, OPEN, VPD, Rig, rigged
 

@@ -22,7 +22,7 @@ from shared import events
 from shared.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.consumer import Consumer
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.topology import QUEUES

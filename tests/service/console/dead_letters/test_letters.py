@@ -13,9 +13,9 @@ from services.console import audit, store
 from services.console.audit import DeadLetterAction
 from services.console.dead_letters import actions
 from services.console.dead_letters.grouping import list_groups_by_cause
-from services.console.dead_letters.keeping import store_letters
+from services.console.dead_letters.intake import store_letters
 from services.console.dead_letters.search import Search, Selection, list_page
-from services.console.dead_letters.showing import to_edit_history
+from services.console.dead_letters.views import to_edit_history
 from services.console.domain import DeadLetterError
 from shared.accounting import Fate, LineFate
 from shared.esr.faults import RecordCode

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from services.console.runs.lost import LostReplayResender
+from services.console.runs.lost_replays import LostReplayResender
 from tests.service.console.dead_letters.rig import NOON, QUEUE, VPD, Rig, rigged
 from tests.service.console.dead_letters.test_runs import mended, started
 

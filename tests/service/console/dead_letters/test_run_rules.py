@@ -9,7 +9,7 @@ import msgspec
 import pytest
 from sqlalchemy import text
 
-from services.console.dead_letters.keeping import store_letters
+from services.console.dead_letters.intake import store_letters
 from services.console.dead_letters.search import Search, Selection, list_page
 from services.console.domain import DeadLetterError
 from services.console.limits import DeadLetterLimits

@@ -14,7 +14,7 @@ from jinja2 import MemcachedBytecodeCache
 from sqlalchemy import delete, select
 
 from esrbridge.embedded import as_role
-from services.console.dead_letters.keeping import store_letters
+from services.console.dead_letters.intake import store_letters
 from services.console.schema import ATTEMPTS, AUDIT_EVENTS, LETTERS, SESSIONS, SIGN_INS
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.oidc import IdentityProvider
@@ -22,13 +22,13 @@ from services.console.web.access.rights import Caller
 from services.console.web.access.sessions import SessionStore
 from services.console.web.app import create_pages_app
 from services.console.web.headers import SecurityHeaders
-from services.console.web.site import ConsoleContext
+from services.console.web.context import ConsoleContext
 from shared import records
 from shared.clock import LONDON, FixedClock
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings, RoleName
 from shared.db.engine import TrustReader, make_engine
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.network.service_client import ServiceClient

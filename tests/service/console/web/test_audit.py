@@ -9,11 +9,13 @@ import pytest
 from sqlalchemy import insert, text
 from sqlalchemy.exc import DBAPIError
 
-from services.console import audit, store, trail
+from services.console import audit
+from services.console import store
+from services.console import audit_trail
 from services.console.audit import DeadLetterAction
-from services.console.identity import hash_staff_number
+from services.console.search_hashes import hash_staff_number
 from services.console.schema import AUDIT_EVENTS
-from services.console.trail import AuditFilter, AuditCursor
+from services.console.audit_trail import AuditFilter, AuditCursor
 from shared.spreadsheets import write_csv
 from tests.service.console.web.rig import Web, web
 
@@ -97,11 +99,11 @@ async def test_pages_meet_without_a_gap_or_a_repetition_even_within_one_moment(s
     asked, seen, place = AuditFilter(who="busy"), [], None
     for _ in range(5):
         async with site.site.reader.trust("991") as connection:
-            rows = await trail.list_entries(connection, "991", asked, before=place, limit=50)
+            rows = await audit_trail.list_entries(connection, "991", asked, before=place, limit=50)
         if not rows:
             break
         seen += [(row["source"], row["number"]) for row in rows]
-        place = AuditCursor.parse(str(trail.make_cursor(rows[-1])))
+        place = AuditCursor.parse(str(audit_trail.make_cursor(rows[-1])))
     assert (len(seen), len(set(seen))) == (120, 120)
     first = await text_of(site, "?who=busy")
     assert ("Older deeds" in first, "The newest deeds" in first) == (True, False)
@@ -125,7 +127,7 @@ async def test_a_day_that_is_none_is_said_at_its_field_and_nothing_is_downloaded
 async def test_the_download_holds_all_that_matches_is_no_formula_and_is_written_down(
     site: Web, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(trail, "DOWNLOAD_PAGE_ROWS", 2)
+    monkeypatch.setattr(audit_trail, "DOWNLOAD_PAGE_ROWS", 2)
     for number in range(5):
         await did(site, "takes-much", "note", number, why="=1+1")
     answer = await site.browser.get(f"{AUDIT}/download?who=takes-much")

@@ -19,7 +19,7 @@ from sqlalchemy import text
 from esrbridge.embedded import as_role
 from services.competency.compliance.api import add_compliance_routes
 from services.console.web.app import create_pages_app
-from services.console.web.pages.compliance.asking import UNASSIGNED, ComplianceQuery
+from services.console.web.pages.compliance.query import UNASSIGNED, ComplianceQuery
 from services.console.web.pages.compliance.plot import HEIGHT, WIDTH, build_plot
 from shared.db.engine import TrustReader, make_engine
 from shared.network.service_client import ServiceClient

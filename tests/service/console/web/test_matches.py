@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from services.console.web.pages.matches import MASK, REASONS
-from services.outbound.accounts import desk
+from services.outbound.accounts import commands
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import Web, web
 from tests.service.console.web.test_completions import text_of, with_services
@@ -217,5 +217,5 @@ async def test_a_question_of_outbound_has_the_shape_that_is_laid_out_here(
         assert asked["reason"] in REASONS
         await outbound.desk.decide_match(VPD, FERN.person_id, "link", "a test", candidate["lms_id"])
         async with outbound.work.engine.connect() as connection:
-            (made,) = await desk.list_decisions(connection, VPD)
+            (made,) = await commands.list_decisions(connection, VPD)
             assert (made.keys(), made["stands"]) == (LINKED.keys(), True)

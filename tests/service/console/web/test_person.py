@@ -13,8 +13,8 @@ from fastapi import FastAPI
 from sqlalchemy import select
 
 from services.console.dead_letters.actions import DeadLetterCommands
-from services.console.person_api import make_person_router
-from services.console.person_file import SERVICES
+from services.console.subject_access_api import make_person_router
+from services.console.subject_access import SERVICES
 from services.console.schema import AUDIT_EVENTS
 from tests.service.console.web.rig import FIELDS, Web, web
 

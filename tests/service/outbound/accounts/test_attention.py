@@ -5,9 +5,9 @@ from typing import Any
 import pytest
 from sqlalchemy import text
 
-from sandbox.lms.values import SandboxResult
+from sandbox.lms.validation import SandboxResult
 from services.outbound.attention import find_issues
-from shared.attention.matters import IssueKind
+from shared.attention.issues import IssueKind
 from shared.config import TrustConfig
 from tests.service.outbound.accounts.conftest import many
 from tests.service.outbound.bench import VPD, OutboundBench, somebody

@@ -8,16 +8,16 @@ import pytest
 from sqlalchemy import text
 from sqlalchemy.exc import DBAPIError
 
-from services.outbound.lms import standing
+from services.outbound.lms import connection_state
 from services.outbound.lms.circuit import MAX_BACKOFF_SECONDS
-from services.outbound.lms.site import LmsDrivers
-from services.outbound.trust import TrustReconciler
+from services.outbound.lms.drivers import LmsDrivers
+from services.outbound.trust_reconciler import TrustReconciler
 from shared import events
 from shared.db.engine import make_engine
 from shared.errors import LmsBusyError, LmsUnavailableError
 from shared.lms.responses import create_connection_error
 from shared.lms.writer_port import OperationResult, Finding
-from shared.transient import get_error_code
+from shared.transient_errors import get_error_code
 from tests.service.outbound.bench import VPD, OutboundBench, somebody
 from tests.service.outbound.conftest import Open
 
@@ -82,7 +82,7 @@ async def test_nothing_is_sent_to_a_site_with_which_something_is_wrong(
     await outbound.night(somebody())
     assert outbound.reconciler.waiting == {VPD: "LMS_MISCONFIGURED rights-missing"}
     async with outbound.work.engine.connect() as connection:
-        assert (await standing.load(connection, [VPD]))[VPD].findings == tuple(driver.findings)
+        assert (await connection_state.load(connection, [VPD]))[VPD].findings == tuple(driver.findings)
     assert outbound.lms.accounts() == []
     driver.findings = []
     await outbound.wait(600)
@@ -131,7 +131,7 @@ async def test_a_site_is_tried_at_once_when_somebody_says_so(bench: Open) -> Non
         await outbound.settle()
         assert outbound.lms.accounts() == []
         async with outbound.work.engine.begin() as connection:
-            await standing.end_backoff(connection, VPD)
+            await connection_state.end_backoff(connection, VPD)
         await outbound.settle()
         assert len(outbound.lms.accounts()) == 1
 
@@ -163,9 +163,9 @@ async def test_an_outage_that_needs_a_person_is_shown_with_its_cause(particular)
     await outbound.night(somebody())
     assert outbound.reconciler.waiting == {VPD: "LMS_UNAVAILABLE certificate-untrusted"}
     async with outbound.work.engine.connect() as connection:
-        [finding] = (await standing.load(connection, [VPD]))[VPD].findings
+        [finding] = (await connection_state.load(connection, [VPD]))[VPD].findings
     assert "certificate not trusted" in finding.sentence
     await outbound.wait(600)
     await outbound.settle()
     async with outbound.work.engine.connect() as connection:
-        assert (await standing.load(connection, [VPD]))[VPD].findings == ()
+        assert (await connection_state.load(connection, [VPD]))[VPD].findings == ()

@@ -11,9 +11,10 @@ from sqlalchemy import text
 
 from sandbox.lms.operations import Adopt, EnsureAccount, Reactivate, Suspend
 from sandbox.lms.site import SandboxLms
-from services.outbound.accounts import desk, matches
+from services.outbound.accounts import commands
+from services.outbound.accounts import match_store
 from services.outbound.accounts.directory import Directory
-from services.outbound.accounts.matches import AuditedDecision
+from services.outbound.accounts.match_store import AuditedDecision
 from shared import events
 from shared.config.accounts import DirectorySettings
 from shared.errors import DecisionError, DirectoryUnavailableError
@@ -54,7 +55,7 @@ def keys(outbound: OutboundBench) -> set[str]:
 
 async def waiting(outbound: OutboundBench, *, reveal: bool = False) -> list[dict[str, Any]]:
     async with outbound.work.engine.connect() as connection:
-        return await desk.list_open_matches(connection, VPD, reveal=reveal)
+        return await commands.list_open_matches(connection, VPD, reveal=reveal)
 
 
 async def test_an_account_that_agrees_in_everything_is_taken_over_and_its_owner_logs_in_as_before(bench: Open) -> None:
@@ -228,7 +229,7 @@ async def test_every_decision_is_kept_with_who_and_why(bench: Open) -> None:
         await outbound.night(FERN)
         await outbound.desk.decide_match(VPD, "9000001", "undo", "it was her twin")
         async with outbound.work.engine.connect() as connection:
-            kept = await desk.list_decisions(connection, VPD, "9000001")
+            kept = await commands.list_decisions(connection, VPD, "9000001")
         assert [(one["decision"], one["who"], one["why"]) for one in kept] == [
             ("undo", "a.nother", "it was her twin"),
             ("link", "rule", "all-agree"),
@@ -244,16 +245,16 @@ async def test_decisions_come_in_pages_and_those_on_accounts_alone_so_that_any_l
         async with outbound.work.engine.begin() as connection:
             for number in range(4):
                 other = AuditedDecision(f"L{number}", "resend", "a.nother", "lost", {})
-                await matches.record_decision(connection, VPD, other, now)
-                await matches.record_decision(connection, VPD, AuditedDecision("9000009", "link", "rule", "all-agree", {}), now)
-            everything = await desk.list_decisions(connection, VPD)
+                await match_store.record_decision(connection, VPD, other, now)
+                await match_store.record_decision(connection, VPD, AuditedDecision("9000009", "link", "rule", "all-agree", {}), now)
+            everything = await commands.list_decisions(connection, VPD)
             assert [one["number"] for one in everything] == sorted((one["number"] for one in everything), reverse=True)
             of_accounts = [one for one in everything if one["decision"] == "link"]
-            assert await desk.list_decisions(connection, VPD, accounts=True) == of_accounts
-            first = await desk.list_decisions(connection, VPD, accounts=True, limit=3)
-            rest = await desk.list_decisions(connection, VPD, accounts=True, after=first[-1]["number"])
+            assert await commands.list_decisions(connection, VPD, accounts=True) == of_accounts
+            first = await commands.list_decisions(connection, VPD, accounts=True, limit=3)
+            rest = await commands.list_decisions(connection, VPD, accounts=True, after=first[-1]["number"])
             assert (len(first), first + rest) == (3, of_accounts)
-            assert await desk.list_decisions(connection, VPD, after=rest[-1]["number"] + 1, limit=1) == rest[-1:]
+            assert await commands.list_decisions(connection, VPD, after=rest[-1]["number"] + 1, limit=1) == rest[-1:]
         assert [(one["subject"], one["stands"]) for one in (*of_accounts[:2], of_accounts[-1])] == [
             ("9000009", True),
             ("9000009", False),

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from sandbox.lms.site import SandboxLms
-from sandbox.lms.values import SandboxResult
+from sandbox.lms.validation import SandboxResult
 from tests.service.outbound.accounts.test_jobs import FOLLOW, job, organisation, position
 from tests.service.outbound.bench import somebody
 from tests.service.outbound.conftest import Open

@@ -12,19 +12,19 @@ from sqlalchemy.engine import make_url
 
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.towards_esr.completions import CompletionFileService
-from services.outbound.towards_esr.desk import CompletionCommands
+from services.outbound.towards_esr.commands import CompletionCommands
 from shared import events
 from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from shared.db.migrate import login
-from shared.db.unit import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.esr.reader import read_records
 from shared.events import Cause, Event, Person, PersonState
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
-from shared.profiles import load_profiles
+from shared.trust_profiles import load_profiles
 
 VPD = "999"
 FERN, ROWAN = "9000001", "9000002"

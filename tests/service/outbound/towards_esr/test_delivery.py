@@ -15,7 +15,7 @@ from services.outbound.delivery import store as delivered
 from services.outbound.towards_esr import delivery
 from shared import events
 from shared.db.outbox import Outbox
-from shared.files import write_atomically
+from shared.atomic_files import write_atomically
 from tests.service.outbound.towards_esr.bench import VPD, CompletionBench, completion_bench
 
 REMOTE: Final = {

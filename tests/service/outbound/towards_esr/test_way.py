@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from services.outbound.towards_esr.desk import list_open_cases
+from services.outbound.towards_esr.commands import list_open_cases
 from shared import events
 from shared.config import CompletionPolicy
 from shared.errors import DecisionError

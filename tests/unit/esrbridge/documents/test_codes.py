@@ -4,8 +4,8 @@ from collections import Counter
 from pathlib import Path
 
 from esrbridge.documents.codes import advice, as_markdown
-from services.console.web import words
-from shared.answers.words import describe_code
+from services.console.web import formatting
+from shared.answers.descriptions import describe_code
 from shared.codes import CompletionCode, ConfirmationCode, LmsCode, MessageCode
 from shared.esr.faults import FileCode, RecordCode
 
@@ -32,7 +32,7 @@ def test_advice_is_found_by_code_and_empty_for_a_stranger() -> None:
 
 
 def test_the_consoles_pages_know_every_code_in_plain_words() -> None:
-    assert [one for one in ALL if (words.code_meaning(one), words.code_advice(one)) != (one.meaning, one.advice)] == []
+    assert [one for one in ALL if (formatting.code_meaning(one), formatting.code_advice(one)) != (one.meaning, one.advice)] == []
 
 
 def test_a_code_of_a_completion_says_what_to_do_and_what_esr_said_what_follows_too() -> None:
@@ -45,8 +45,8 @@ def test_a_code_of_a_completion_says_what_to_do_and_what_esr_said_what_follows_t
 
 
 def test_words_on_pages_are_for_what_is_sent_where_a_file_of_ours_is_meant() -> None:
-    assert words.explain_completion_code("F005")["advice"] != FileCode.F005.advice
-    assert "`" not in words.explain_completion_code("F005")["advice"]
-    assert words.explain_code_field("outbound", "code", "R101").endswith(words.explain_completion_code("R101")["advice"])
-    assert words.explain_code_field("console", "code", "R101").endswith(RecordCode.R101.advice)
-    assert words.explain_code_field("outbound", "content.last_name", "R101") == words.explain_code_field("outbound", "code", "LEFT") == ""
+    assert formatting.explain_completion_code("F005")["advice"] != FileCode.F005.advice
+    assert "`" not in formatting.explain_completion_code("F005")["advice"]
+    assert formatting.explain_code_field("outbound", "code", "R101").endswith(formatting.explain_completion_code("R101")["advice"])
+    assert formatting.explain_code_field("console", "code", "R101").endswith(RecordCode.R101.advice)
+    assert formatting.explain_code_field("outbound", "content.last_name", "R101") == formatting.explain_code_field("outbound", "code", "LEFT") == ""

@@ -11,7 +11,7 @@ from pydantic import TypeAdapter, ValidationError
 
 from sandbox.lms.operations import Operation
 from sandbox.lms.site import CATALOGUE, SandboxLms
-from sandbox.lms.values import SandboxResult
+from sandbox.lms.validation import SandboxResult
 from shared.errors import ConfigurationError
 
 OPERATIONS: TypeAdapter[list[Operation]] = TypeAdapter(list[Operation])

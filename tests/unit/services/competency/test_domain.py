@@ -9,11 +9,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.announce import publish_decision, line_outcome
+from services.competency.decision_events import publish_decision, line_outcome
 from services.competency.domain import Catalogue, Completion, Decision, Definition, decide
 from shared import config, events
 from shared.accounting import Fate
-from shared.db.unit import UnitOfWork
+from shared.db.unit_of_work import UnitOfWork
 from shared.events import Cause
 from shared.facts import Fact, Version
 

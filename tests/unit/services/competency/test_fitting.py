@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from sandbox.catalogue import COMPETENCES
-from services.competency.mappings.fitting import CertificationMatcher, CertificationOption
+from services.competency.mappings.name_matching import CertificationMatcher, CertificationOption
 from services.competency.mappings.proposal import build_proposal
 from services.competency.meaning.catalogue import Catalogue, Definition
 from shared.config.mappings import mappings_from_json

@@ -5,9 +5,9 @@ from typing import Any
 
 import pytest
 
-from services.competency.mappings.checking import MappingFinding, validate_mappings
+from services.competency.mappings.validation import MappingFinding, validate_mappings
 from services.competency.mappings.preview import changed_rows
-from services.competency.mappings.proposing import propose_successors
+from services.competency.mappings.successors import propose_successors
 from services.competency.meaning.catalogue import Catalogue, Definition
 from shared.config.mappings import MappingSet, MappingRow, mappings_from_json
 from shared.events import ListedCertification

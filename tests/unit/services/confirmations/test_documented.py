@@ -8,7 +8,7 @@ from typing import Any, get_args
 import yaml
 
 from shared.answers.remedies import Remedy
-from shared.answers.words import OUTBOUND_ADVICE, NEXT_STEPS, describe_code
+from shared.answers.descriptions import OUTBOUND_ADVICE, NEXT_STEPS, describe_code
 from shared.codes import ConfirmationCode
 from shared.esr.faults import FileCode, RecordCode
 from shared.metrics.registry import Metrics

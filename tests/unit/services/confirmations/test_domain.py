@@ -19,7 +19,7 @@ from services.confirmations.domain import (
     parse_outcome,
     match_confirmations,
 )
-from services.confirmations.settling.file_answers import header_anomalies, implied_outcome
+from services.confirmations.settling.file_confirmations import header_anomalies, implied_outcome
 from shared.accounting import Fate
 from shared.facts import Version
 

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from services.ingest.towards_esr import answers
-from services.ingest.towards_esr.answers import ConfirmationWriter
+from services.ingest.towards_esr import confirmation_writer
+from services.ingest.towards_esr.confirmation_writer import ConfirmationWriter
 from shared.accounting import Fate
 
 
@@ -19,7 +19,7 @@ def waits(of: ConfirmationWriter, **fates: int) -> bool:
 
 def test_a_file_with_lines_that_wait_is_answered_a_little_later(monkeypatch: pytest.MonkeyPatch) -> None:
     now = 100.0
-    monkeypatch.setattr(answers, "monotonic", lambda: now)
+    monkeypatch.setattr(confirmation_writer, "monotonic", lambda: now)
     patient = ConfirmationWriter(None, {}, Path(), lambda *_: Path(), 30.0)  # type: ignore[arg-type]
     assert not waits(patient, APPLIED=3)
     assert waits(patient, APPLIED=3, PARKED_PERSON_UNKNOWN=1)

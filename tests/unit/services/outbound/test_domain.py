@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.outbound.domain import AccountStep, next_step
-from services.outbound.wanted import make_idnumber, desired_account
+from services.outbound.desired_state import make_idnumber, desired_account
 from shared.config.accounts import AccountPolicy
 from shared.events import Person, PersonState
 from shared.lms.writer_port import Account

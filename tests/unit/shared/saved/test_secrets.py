@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from esrbridge.settings.passwords import administrators_url
 from services.console.web.access.guard import load_api_clients
 from shared.config.console import ConsoleSettings
-from shared.config.reading import read_settings
+from shared.config.loading import read_settings
 from shared.config.secret_file import create_secret_reader
 from shared.config_types.connections import Connection
 from shared.errors import ConfigurationError

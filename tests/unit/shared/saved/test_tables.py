@@ -14,7 +14,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from shared.esr import check_structure, load_profile
-from shared.files import MOST_BYTES
+from shared.atomic_files import MOST_BYTES
 from shared.saved import workbooks
 from shared.saved.headings import Heading, Headings, column_letters
 from shared.saved.rows import Row, UnreadableFileError

@@ -4,12 +4,12 @@ from typing import Any, Final
 
 from starlette.responses import Response
 
-from services.console.web.doing import (
+from services.console.web.page_helpers import (
     fetch_json,
     fetch_optional_json,
     form_field,
 )
-from services.console.web.site import PageError, PageRequest
+from services.console.web.context import PageError, PageRequest
 from shared.contracts import confirmations, outbound
 from shared.contracts.operation import AnyOperation
 from shared.network.service_client import RefusedError

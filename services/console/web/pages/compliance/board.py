@@ -6,11 +6,11 @@ from typing import Any, Final
 
 from starlette.responses import Response
 
-from services.console.web.doing import (
+from services.console.web.page_helpers import (
     fetch_optional_json,
 )
 from services.console.web.pages.compliance import people
-from services.console.web.pages.compliance.asking import (
+from services.console.web.pages.compliance.query import (
     GROUPINGS,
     FILTER_PARAMS,
     UNASSIGNED,
@@ -20,8 +20,8 @@ from services.console.web.pages.compliance.asking import (
     describe_filters,
 )
 from services.console.web.pages.compliance.plot import quarterly_change, build_plot
-from services.console.web.sheets import DownloadFormat, table_response
-from services.console.web.site import Page, PageRequest
+from services.console.web.downloads import DownloadFormat, table_response
+from services.console.web.context import Page, PageRequest
 from shared.contracts import compliance
 from shared.json_types import Json
 from shared.spreadsheets import Sheet

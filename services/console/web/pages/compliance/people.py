@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from starlette.responses import Response
 
-from services.console.web.pages.compliance.asking import (
+from services.console.web.pages.compliance.query import (
     CHOICES,
     MAX_LISTED_ROWS,
     PAGE_SIZE,
@@ -15,8 +15,8 @@ from services.console.web.pages.compliance.asking import (
     parse_query,
     describe_filters,
 )
-from services.console.web.sheets import DownloadFormat, table_response
-from services.console.web.site import PageRequest
+from services.console.web.downloads import DownloadFormat, table_response
+from services.console.web.context import PageRequest
 from shared.contracts import compliance
 from shared.spreadsheets import Sheet
 

@@ -4,7 +4,7 @@ from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.doing import (
+from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
     fetch_json,
@@ -14,7 +14,7 @@ from services.console.web.doing import (
 )
 from services.console.web.pages.mappings.lines import DIRECTIONS, EXPIRIES, FIELDS, form_values, read_form, content_hash, with_row
 from services.console.web.pages.mappings.naming import DisplayNames, fetch_names
-from services.console.web.site import PageError, PageRequest
+from services.console.web.context import PageError, PageRequest
 from services.console.web.uploads import MAX_TEXT_FORM_BYTES
 from shared.config.mappings import MappingRow, mappings_to_json, mappings_to_yaml, mappings_from_json, mappings_from_yaml
 from shared.contracts import mappings

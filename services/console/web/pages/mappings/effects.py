@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from services.console.web.words import format_count
+from services.console.web.formatting import format_count
 
 Counts = Mapping[str, Mapping[str, int]]
 

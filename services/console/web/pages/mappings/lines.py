@@ -7,7 +7,7 @@ from typing import Final
 import msgspec
 from pydantic import ValidationError
 
-from services.console.web.days import DATE_FORMAT_MESSAGE, parse_form_date
+from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from shared.config.mappings import PERIOD, MappingSet, MappingRow, mappings_to_json, mappings_from_json
 from shared.json_types import Json
 

@@ -5,10 +5,10 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from services.console.web.doing import (
+from services.console.web.page_helpers import (
     fetch_optional_json,
 )
-from services.console.web.site import PageRequest
+from services.console.web.context import PageRequest
 from shared.contracts import mappings
 from shared.json_types import Json
 

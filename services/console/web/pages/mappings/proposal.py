@@ -5,7 +5,7 @@ from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.doing import (
+from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     fetch_json,
     form_field,
@@ -14,7 +14,7 @@ from services.console.web.doing import (
 from services.console.web.pages.mappings.draft import CONFLICT_MESSAGE, fetch_current, save_draft
 from services.console.web.pages.mappings.lines import content_hash
 from services.console.web.pages.mappings.naming import Choice, choices
-from services.console.web.site import PageRequest
+from services.console.web.context import PageRequest
 from shared.config.mappings import MappingRow, mappings_to_json, mappings_from_json
 from shared.contracts import mappings
 from shared.json_types import Json

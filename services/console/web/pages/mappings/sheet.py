@@ -6,14 +6,14 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
-from services.console.web.days import DATE_FORMAT_MESSAGE, parse_form_date
+from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.pages.mappings.naming import DisplayNames, choices, certification_label
 from shared.codes import LmsCode
 from shared.config.mappings import MappingSet, MappingRow
-from shared.saved.days import MonthFirstDetector
+from shared.saved.dates import MonthFirstDetector
 from shared.saved.headings import Heading, Headings
 from shared.saved.rows import UnreadableFileError
-from shared.saved.spoilt import CELL_ERROR, restore_whole_number
+from shared.saved.cell_errors import CELL_ERROR, restore_whole_number
 from shared.saved.tables import Table, CsvFormat, open_table
 from shared.spreadsheets import FORMULA_PREFIXES
 

@@ -6,7 +6,7 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web import uploads
-from services.console.web.doing import (
+from services.console.web.page_helpers import (
     MAX_REASON_LENGTH,
     REASON_REQUIRED_MESSAGE,
     fetch_json,
@@ -17,8 +17,8 @@ from services.console.web.pages.mappings import sheet
 from services.console.web.pages.mappings.draft import CONFLICT_MESSAGE, fetch_current, save_draft
 from services.console.web.pages.mappings.lines import content_hash
 from services.console.web.pages.mappings.naming import choices, fetch_names
-from services.console.web.sheets import DownloadFormat, table_response
-from services.console.web.site import PageRequest
+from services.console.web.downloads import DownloadFormat, table_response
+from services.console.web.context import PageRequest
 from shared.config.mappings import mappings_to_json, mappings_from_json
 from shared.contracts.mappings import GET_PROPOSAL
 from shared.network.service_client import RefusedError

@@ -5,8 +5,8 @@ from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.days import DATE_FORMAT_MESSAGE, parse_form_date
-from services.console.web.doing import (
+from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
+from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
     audit_as,
@@ -21,7 +21,7 @@ from services.console.web.pages.mappings.draft import CONFLICT_MESSAGE, fetch_cu
 from services.console.web.pages.mappings.effects import describe_effects
 from services.console.web.pages.mappings.lines import without_mappings, table_rows, content_hash
 from services.console.web.pages.mappings.naming import fetch_names
-from services.console.web.site import Page, PageError, PageRequest
+from services.console.web.context import Page, PageError, PageRequest
 from shared.config.mappings import MappingRow, mappings_to_yaml, mappings_from_json
 from shared.contracts import mappings
 from shared.contracts.operation import AnyOperation

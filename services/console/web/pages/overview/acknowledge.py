@@ -5,9 +5,9 @@ from typing import Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.needs import acknowledgements
-from services.console.web.doing import REASON_REQUIRED_MESSAGE, parse_number, form_reason
-from services.console.web.site import Page, PageError, PageRequest
-from shared.attention.matters import IssueKind
+from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, parse_number, form_reason
+from services.console.web.context import Page, PageError, PageRequest
+from shared.attention.issues import IssueKind
 from shared.errors import DecisionError
 
 CONFLICT_MESSAGE: Final = "This issue has grown since the page was shown. Check it again before you acknowledge it"

@@ -9,17 +9,17 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.dead_letters import grouping
-from services.console.needs import past
-from services.console.needs.asking import PAGES as SEEN_TO
-from services.console.needs.asking import rank_issue
-from services.console.needs.past import Night
+from services.console.needs import history
+from services.console.needs.collection import PAGES as SEEN_TO
+from services.console.needs.collection import rank_issue
+from services.console.needs.history import Night
 from services.console.web.access.rights import Right
-from services.console.web.doing import (
+from services.console.web.page_helpers import (
     fetch_optional_json,
 )
-from services.console.web.night import NightData, received_date, summarise_night, file_cursor, worst_state
-from services.console.web.site import PageError, PageRequest
-from shared.attention.matters import URGENT_KINDS, Issue
+from services.console.web.night_summary import NightData, received_date, summarise_night, file_cursor, worst_state
+from services.console.web.context import PageError, PageRequest
+from shared.attention.issues import URGENT_KINDS, Issue
 from shared.config import TrustConfig
 from shared.contracts import accounts, confirmations, ingest
 from shared.network.service_client import ServiceError
@@ -93,9 +93,9 @@ async def tonight(context: PageRequest) -> Response:
 
 async def _read_nights(context: PageRequest, trusts: Sequence[TrustConfig]) -> dict[str, list[Night]]:
     vpds = [trust.vpd for trust in trusts]
-    feed_days = await past.fetch_feed_days(context.site.client, vpds)
+    feed_days = await history.fetch_feed_days(context.site.client, vpds)
     async with context.site.work.reading() as connection:
-        return await past.list_nights(connection, vpds, feed_days, context.site.clock.now())
+        return await history.list_nights(connection, vpds, feed_days, context.site.clock.now())
 
 
 async def _fetch_night_data(context: PageRequest) -> NightData:

@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from sandbox.totara.certifications.file import RefusedFileError, UploadSettings
+from sandbox.totara.certifications.upload_file import RefusedFileError, UploadSettings
 from sandbox.totara.site import SandboxTotara
 
 LONDON = ZoneInfo("Europe/London")

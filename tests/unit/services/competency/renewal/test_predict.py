@@ -20,7 +20,7 @@ from services.competency.renewal.predict import (
     after_hourly_task,
     predict_state,
 )
-from services.competency.renewal.totara import RenewalMethod, RenewalRules
+from services.competency.renewal.totara_expiry import RenewalMethod, RenewalRules
 
 COMPLETION = RenewalRules.parse("completion", "1 year", "1 month")
 EXPIRY = RenewalRules.parse("expiry", "1 year", "1 month")

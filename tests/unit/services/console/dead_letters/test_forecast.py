@@ -8,13 +8,13 @@ from typing import Any
 import msgspec
 import pytest
 
-from services.console.dead_letters.checking import RecordFinding, RecordValidator, clear_profile_cache, list_new_findings
+from services.console.dead_letters.validation import RecordFinding, RecordValidator, clear_profile_cache, list_new_findings
 from services.console.dead_letters.forecast import FORMAT_CODES, ExpectedResult, LetterFacts, forecast_replay, forecast_discard
 from shared import records
 from shared.accounting import Fate
 from shared.codes import MessageCode
 from shared.config import BridgeConfig
-from shared.lms.files.wrong import MAX_FIELD_LENGTH
+from shared.lms.files.field_error import MAX_FIELD_LENGTH
 from shared.messaging.message import Message
 
 NOW = datetime(2026, 3, 9, 11, tzinfo=UTC)

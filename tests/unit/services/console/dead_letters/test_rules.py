@@ -5,7 +5,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.console.dead_letters.checking import RecordFinding, RecordValidator, get_advice, get_meaning, list_new_findings
+from services.console.dead_letters.validation import RecordFinding, RecordValidator, get_advice, get_meaning, list_new_findings
 from services.console.domain import (
     DeadLetterError,
     DeadLetter,
@@ -20,7 +20,7 @@ from services.console.domain import (
     is_same_person,
     should_halt,
 )
-from services.console.identity import compute_search_hashes, generate_key, hash_staff_number
+from services.console.search_hashes import compute_search_hashes, generate_key, hash_staff_number
 from shared import events, records
 from shared.config import BridgeConfig
 from shared.messaging.message import Message

@@ -7,13 +7,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.console.notices.rules import ALERT_DELAY, IssueCause, TrackedIssue, Notification, plan_notifications
-from services.console.notices.words import PAGES, MessageWriter
+from services.console.notices.messages import PAGES, MessageWriter
 from services.console.web.access.rights import PAGES as ROUTES
-from shared.attention.matters import Issue, IssueKind
+from shared.attention.issues import Issue, IssueKind
 from shared.clock import LONDON
 from shared.config import BridgeConfig
 from shared.config.console import ConsoleSettings
-from shared.config.notices import URGENT_KINDS, NotificationChannel
+from shared.config.notifications import URGENT_KINDS, NotificationChannel
 
 NOON = datetime(2026, 3, 4, 12, tzinfo=LONDON)
 SILENT = Issue("991", IssueKind.FEED_SILENT, 1)

@@ -17,7 +17,7 @@ from services.ingest.source import SourceLine, FileOffset
 from shared.codes import LmsCode
 from shared.esr.faults import RecordCode
 from shared.lms.files import FIELDS, list_lms_profiles, load_lms_profile
-from shared.saved.typed import normalise_typography
+from shared.saved.unicode import normalise_typography
 
 ITEM = {
     "reference": "r1",

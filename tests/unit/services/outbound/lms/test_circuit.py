@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from services.outbound.accounts.guard import SuspensionCounts, should_hold
 from services.outbound.lms.circuit import BUSY_BACKOFF_SECONDS, INITIAL_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS, MISCONFIGURED_BACKOFF_SECONDS, Circuit
-from services.outbound.lms.site import create_drivers
+from services.outbound.lms.drivers import create_drivers
 from shared.clock import FixedClock
 from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy

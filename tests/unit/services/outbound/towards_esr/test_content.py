@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.outbound.towards_esr.content import CompletionContent, completion_record, parse_content, make_reference
-from services.outbound.towards_esr.gather import next_window_end
+from services.outbound.towards_esr.file_builder import next_window_end
 from shared.clock import LONDON
 from shared.esr import load_profile
 from shared.events import Person

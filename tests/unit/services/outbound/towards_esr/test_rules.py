@@ -11,9 +11,9 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from services.outbound.towards_esr.content import CompletionContent
-from services.outbound.towards_esr.held import CompletionItem, loaded_references, count_unconfirmed_sends
+from services.outbound.towards_esr.esr_state import CompletionItem, loaded_references, count_unconfirmed_sends
 from services.outbound.towards_esr.rules import decide_next_step
-from services.outbound.towards_esr.terms import NextStep, DesiredCompletion, PersonSummary
+from services.outbound.towards_esr.decision_types import NextStep, DesiredCompletion, PersonSummary
 from shared.config import CompletionPolicy
 
 DAY = date(2026, 3, 10)

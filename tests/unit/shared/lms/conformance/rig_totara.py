@@ -8,7 +8,7 @@ from typing import Any
 
 import httpx2
 
-from sandbox.totara.certifications.file import UploadSettings
+from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.http import create_app
 from sandbox.totara.site import SandboxTotara
 from sandbox.totara.users import as_day

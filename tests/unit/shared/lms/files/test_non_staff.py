@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from services.competency.announce import publish_decision, line_outcome
+from services.competency.decision_events import publish_decision, line_outcome
 from services.competency.domain import Catalogue, Definition, decide
 from services.ingest.domain import TRUST_STREAM, StreamFile, AdmissionDecision, decide_admissions
 from services.ingest.lms.batch import Batch, BatchTooLargeError
@@ -16,7 +16,7 @@ from services.ingest.non_staff.files import NonStaffFileSource
 from services.ingest.source import SourceLine, FileOffset
 from shared import config, events
 from shared.accounting import Fate
-from shared.db.unit import UnitOfWork
+from shared.db.unit_of_work import UnitOfWork
 from shared.errors import ConfigurationError
 from shared.facts import Fact, Version
 from shared.lms.files import validate_lms_file

@@ -12,9 +12,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sandbox.totara.certifications.file import UploadSettings
+from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.site import SandboxTotara
-from services.outbound.lms.site import create_drivers
+from services.outbound.lms.drivers import create_drivers
 from shared.clock import LONDON, FixedClock
 from shared.config import TrustConfig
 from shared.config.lms import LmsSettings, Routes

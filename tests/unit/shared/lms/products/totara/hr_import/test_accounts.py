@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from services.outbound.lms.site import create_drivers
+from services.outbound.lms.drivers import create_drivers
 from shared.config import TrustConfig
 from shared.lms.products.totara.hr_import.writer import HrImport
 from shared.lms.writer_port import Account, OperationResult, HierarchyItem, DeferredResult, ProfileField

@@ -1,0 +1,43 @@
+"""Maps each kind of issue to the command that shows its details, so that reports can suggest it."""
+
+import shlex
+from collections.abc import Mapping
+from typing import Final
+
+from esrbridge.targets.address import is_url
+from shared.attention.issues import IssueKind
+
+COMMAND_BY_ISSUE_KIND: Final[Mapping[IssueKind, tuple[str, str]]] = {
+    IssueKind.FILE_LATE: ("files alarms", "ingest"),
+    IssueKind.FEED_SILENT: ("files alarms", "ingest"),
+    IssueKind.FILE_HELD: ("files list", "ingest"),
+    IssueKind.FILE_QUARANTINED: ("files list", "ingest"),
+    IssueKind.FILE_STUCK: ("files list", "ingest"),
+    IssueKind.FILE_LOST: ("files list", "ingest"),
+    IssueKind.STEP_LATE: ("nights show", "ingest"),
+    IssueKind.SUSPENSIONS: ("accounts held", "outbound"),
+    IssueKind.MATCHES: ("accounts matches", "outbound"),
+    IssueKind.COMPLETIONS: ("completions cases", "outbound"),
+    IssueKind.ANSWERS_OVERDUE: ("completions files", "confirmations"),
+    IssueKind.ANSWERS_ODD: ("completions unmatched", "confirmations"),
+    IssueKind.DEAD_LETTERS: ("dead groups", "console"),
+    IssueKind.REPLAYS: ("dead runs", "console"),
+    IssueKind.DUPLICATES: ("people duplicates", "people"),
+    IssueKind.FULL_FILE_NEEDED: ("files request", "ingest"),
+    IssueKind.COMPLETIONS_PARKED: ("files list", "ingest"),
+    IssueKind.NOTHING_MAPPED: ("mappings proposal", "competency"),
+    IssueKind.MAPPING_DRAFT: ("mappings preview", "competency"),
+    IssueKind.MISSING_IN_ESR: ("completions differences", "competency"),
+    IssueKind.RESTRICTION: ("people restriction show", "people"),
+}
+"""The command and the service that handles it. The report itself shows other kinds of issue."""
+
+
+def next_step(what: str, target: str, vpd: str) -> str:
+    """Return the command to run next, or an empty string. An unknown service URL is a placeholder in capitals."""
+    if what not in COMMAND_BY_ISSUE_KIND:
+        return ""
+    command, service = COMMAND_BY_ISSUE_KIND[IssueKind(what)]
+    location = service.upper() if is_url(target) and service != "console" else shlex.quote(target)
+    reason = " --why REASON" if what == IssueKind.FULL_FILE_NEEDED else ""
+    return f"esrbridge {command} {location} --trust {vpd}{reason}"

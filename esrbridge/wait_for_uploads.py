@@ -1,0 +1,73 @@
+"""Waits for files that are still being written to a folder when a run begins."""
+
+import fcntl
+import os
+import signal
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Final
+
+import typer
+
+from services.ingest.arrival.inbox_scanner import INBOX_FOLDERS
+from shared.config import BridgeConfig
+from shared.saved.names import is_ignored_name
+
+STABLE_SECONDS: Final = 10.0
+"""Seconds without change after which a file that is still open is taken as it is: some programs never close one."""
+
+_POLL_INTERVAL_SECONDS: Final = 0.1
+
+
+def wait_for_writers(folder: Path, config: BridgeConfig) -> None:
+    """Return when no file that the bridge would take is being written any more."""
+    since = time.monotonic()
+    seen: dict[Path, tuple[int, int]] = {}
+    announced = False
+    while growing := {path: _size_and_mtime(path) for path in _files(folder, config) if _is_open_for_writing(path)}:
+        if growing != seen:
+            seen, since = growing, time.monotonic()
+        elif time.monotonic() - since >= STABLE_SECONDS:
+            return
+        if not announced:
+            announced = True
+            typer.echo(f"waiting for {min(growing).name}, which is still being written", err=True)
+        time.sleep(_POLL_INTERVAL_SECONDS)
+
+
+def _files(folder: Path, config: BridgeConfig) -> Iterator[Path]:
+    for trust in config.trusts:
+        for name in INBOX_FOLDERS.values():
+            inbox = folder / trust.vpd / name
+            if inbox.is_dir():
+                yield from (path for path in inbox.iterdir() if not is_ignored_name(path.name) and path.is_file())
+
+
+def _size_and_mtime(path: Path) -> tuple[int, int]:
+    try:
+        stat = path.stat()
+    except FileNotFoundError:
+        return (0, 0)
+    return stat.st_size, stat.st_mtime_ns
+
+
+def _is_open_for_writing(path: Path) -> bool:
+    """Tell whether a process of this machine has a file open to write: then nobody else may have a lease on it."""
+    if not hasattr(fcntl, "F_SETLEASE"):  # Linux has it
+        return False
+    try:
+        file = os.open(path, os.O_RDONLY | os.O_NONBLOCK)
+    except OSError:
+        return False
+    try:
+        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # who opens it in this very moment would end us with SIGIO
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_RDLCK)
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_UNLCK)
+    except BlockingIOError:
+        return True
+    except OSError:  # another's file, or a file system without leases
+        return False
+    finally:
+        os.close(file)
+    return False

@@ -1,0 +1,105 @@
+"""Compares each full file with ESR's earlier confirmations and publishes the differences.
+
+Leavers are not always in a full file, so the comparison waits for all of the file's events from ``people``.
+"""
+
+from collections.abc import Sequence
+from datetime import datetime
+from typing import Final
+
+import msgspec
+import structlog
+
+from services.competency import store as people
+from services.competency.comparison import store
+from services.competency.comparison.compare import ConfirmedCompletion, Difference, ElementInFile, compare
+from services.competency.comparison.store import PendingComparison
+from services.competency.meaning.training_records import Element
+from shared import events
+from shared.clock import LONDON
+from shared.db.facts import FactStore
+from shared.db.numbered.barrier import BarrierStore
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.messaging.message import Message
+
+PEOPLE_PER_PAGE: Final = 2000
+"""People compared at a time."""
+
+log = structlog.get_logger(__name__)
+
+
+class FullFileComparer:
+    """Compares completed full files, one at a time."""
+
+    def __init__(self, work: UnitOfWorkFactory) -> None:
+        self._work = work
+        self._facts = FactStore(people.SCHEMA)
+        self.barrier = BarrierStore(people.SCHEMA, {"people"})
+
+    async def on_events(self, uow: UnitOfWork, messages: Sequence[Message], received: Sequence[events.Event]) -> None:
+        """Queue the feed's completed full files, and record the events received for the barrier."""
+        completed = [event for event in received if isinstance(event, events.FileCompleted)]
+        full = [event for event in completed if event.mode == "full" and event.cause.stream == "feed" and event.shows]
+        await store.enqueue(
+            uow.connection,
+            [
+                PendingComparison(
+                    event.vpd, event.cause.file, event.cause.file_no, datetime.fromisoformat(event.shows).replace(tzinfo=LONDON)
+                )
+                for event in full
+            ],
+        )
+        # A full file is a complete snapshot, so it does not depend on the previous file.
+        standalone = [msgspec.structs.replace(event, previous=0) for event in completed]
+        await self.barrier.record_received(uow.connection, messages, standalone)
+
+    async def run(self) -> int:
+        """Compare the oldest pending full file. Return 1 if there was one, otherwise 0."""
+        async with self._work.unit() as uow:
+            await self.barrier.open_ready(uow.connection, self._work.metrics)
+            pending = await store.claim_next(uow.connection)
+            if pending is None:
+                return 0
+            compared, differences = 0, list[Difference]()
+            after: str | None = ""
+            while after is not None:
+                page = await store.load_confirmed(uow.connection, pending, after, PEOPLE_PER_PAGE)
+                compared += sum(map(len, page.confirmed.values()))
+                differences += await self._compare(uow, pending, page.confirmed)
+                after = page.last
+            await store.save_result(uow.connection, pending, compared, differences, self._work.clock.now())
+            for difference in differences:
+                _publish_difference(uow, pending, difference)
+        log.info("compared with a full file", vpd=pending.vpd, file=pending.file, compared=compared, differences=len(differences))
+        return 1
+
+    async def _compare(self, uow: UnitOfWork, pending: PendingComparison, confirmed: dict[str, list[ConfirmedCompletion]]) -> list[Difference]:
+        facts = await self._facts.load_live(uow.connection, [(pending.vpd, person) for person in confirmed])
+        differences: list[Difference] = []
+        for person, completions in confirmed.items():
+            elements = [
+                ElementInFile(fact.version.file_no, msgspec.convert(fact.data, Element))
+                for fact in facts.get((pending.vpd, person), ())
+                if fact.entity == "competency_element"
+            ]
+            differences += compare(completions, elements, pending.file_no)
+        return differences
+
+
+def _publish_difference(uow: UnitOfWork, pending: PendingComparison, difference: Difference) -> None:
+    completion = difference.confirmed
+    uow.emit(
+        events.AchievementMissing(
+            vpd=pending.vpd,
+            cause=events.Cause("feed", pending.file, pending.file_no),
+            person_id=completion.person_id,
+            key=completion.key,
+            reference=completion.reference,
+            competence_id=completion.competence_id,
+            achieved_on=completion.achieved_on,
+            difference=difference.kind,
+            held=difference.held,
+        ),
+        completion.reference,
+        pending.file,
+    )

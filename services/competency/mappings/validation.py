@@ -1,0 +1,190 @@
+"""Finds errors and warnings in a trust's mappings. No I/O."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from datetime import date
+from itertools import combinations
+from typing import Any
+
+from services.competency.mappings.successors import find_successions
+from services.competency.meaning.catalogue import Catalogue, Definition, version_family
+from shared.config.mappings import MappingCode, MappingRow
+
+NumberedRow = tuple[int, MappingRow, Definition | None]
+"""A mapping with its 1-based number and its definition."""
+
+
+@dataclass(frozen=True, slots=True)
+class MappingFinding:
+    """An error or warning. ``rows`` holds the 1-based numbers of the mappings concerned."""
+
+    code: MappingCode
+    message: str
+    rows: tuple[int, ...] = ()
+
+    @property
+    def is_error(self) -> bool:
+        """Whether this finding prevents the mappings from being applied."""
+        return self.code.startswith("ME")
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the finding as JSON, with advice added to the message."""
+        level = "error" if self.is_error else "warning"
+        text = f"{self.message}. {self.code.advice}"
+        return {"code": str(self.code), "level": level, "mappings": list(self.rows), "sentence": text}
+
+
+def validate_mappings(catalogue: Catalogue, day: date) -> list[MappingFinding]:
+    """Return all findings on the business ``day``, errors first."""
+    rows = [(number, row, catalogue.definition_for(row)) for number, row in enumerate(catalogue.mapping_set.mappings, start=1)]
+    findings = [
+        *_check_definitions(rows),
+        *_check_overlaps(rows),
+        *_check_cycles(rows),
+        *_check_duplicate_versions(rows, catalogue),
+        *_check_round_trips(rows),
+        *_check_coverage(rows, catalogue, day),
+        *_check_scope(rows, catalogue),
+        *_check_successors(catalogue),
+        *_check_against_lms(rows, catalogue, day),
+    ]
+    return sorted(findings, key=lambda finding: (not finding.is_error, finding.code, finding.rows))
+
+
+def _check_definitions(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
+    for number, row, definition in rows:
+        if definition is None:
+            yield MappingFinding(MappingCode.ME01, f"no definition '{row.said}' has come from ESR", (number,))
+
+
+def _check_overlaps(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
+    for (number, a, first), (other_number, b, second) in combinations(rows, 2):
+        same = a.said == b.said or (first is not None and first == second)
+        same_direction = (a.to_lms and b.to_lms) or (a.to_esr and b.to_esr)
+        if same and same_direction and a.certification == b.certification and _spans_overlap(_span(a), _span(b)):
+            message = f"'{a.said}' and '{a.certification}' are mapped twice in one direction at the same time"
+            yield MappingFinding(MappingCode.ME02, message, (number, other_number))
+
+
+def _check_cycles(rows: list[NumberedRow]) -> Iterator[MappingFinding]:
+    """Find cycles: ESR's A becomes X, X is sent to ESR as B, B becomes Y, and Y is sent as A."""
+    steps: dict[str, set[tuple[str, str]]] = defaultdict(set)
+    for _, row, definition in rows:
+        for _, back, target in rows:
+            start, end = _key(row, definition), _key(back, target)
+            if row.to_lms and back.to_esr and row.certification == back.certification and start != end:
+                steps[start].add((row.certification, end))
+    reach = {start: _reachable(start, steps) for start in steps}
+    for start in sorted(steps):
+        cycle = {start} | {node for node in reach[start] if start in reach.get(node, ())}
+        used = {certification for node in cycle for certification, end in steps.get(node, ()) if end in cycle}
+        if start == min(cycle) and len(cycle) > 1 and len(used) > 1:
+            numbers = tuple(n for n, row, defined in rows if row.certification in used and _key(row, defined) in cycle)
+            yield MappingFinding(MappingCode.ME03, f"{', '.join(sorted(used))} lead to one another through ESR", numbers)
+
+
+def _check_duplicate_versions(rows: Iterable[NumberedRow], catalogue: Catalogue) -> Iterator[MappingFinding]:
+    outgoing = [(number, row, first) for number, row, first in rows if first and row.to_esr and catalogue.is_sent_to_esr(row, first)]
+    for (number, a, first), (other_number, b, second) in combinations(outgoing, 2):
+        versions = first != second and version_family(first) == version_family(second)
+        if versions and a.certification == b.certification and _spans_overlap(_span(a, first), _span(b, second)):
+            message = (
+                f"a completion of '{a.certification}' would be told as {first.competence_id} and {second.competence_id}"
+            )
+            yield MappingFinding(MappingCode.ME04, message, (number, other_number))
+
+
+def _check_round_trips(rows: list[NumberedRow]) -> Iterator[MappingFinding]:
+    by_certification: dict[str, list[NumberedRow]] = defaultdict(list)
+    for entry in rows:
+        by_certification[entry[1].certification].append(entry)
+    for certification, group in sorted(by_certification.items()):
+        incoming = {_subject(row, definition) for _, row, definition in group if row.to_lms}
+        outgoing = {_subject(row, definition) for _, row, definition in group if row.to_esr}
+        if incoming and outgoing and not incoming & outgoing:
+            message = f"'{certification}' comes from ESR as one competence and goes back as another"
+            yield MappingFinding(MappingCode.ME05, message, tuple(number for number, _, _ in group))
+
+
+def _check_coverage(rows: Iterable[NumberedRow], catalogue: Catalogue, day: date) -> Iterator[MappingFinding]:
+    covering = [(row, defined) for _, row, defined in rows if defined is not None and (row.until is None or day <= row.until)]
+    in_lms = {defined.competence_id for row, defined in covering if row.to_lms}
+    in_esr = {version_family(defined) for row, defined in covering if row.to_esr}
+    for definition in sorted(catalogue.definitions.values(), key=lambda defined: defined.competence_name):
+        if definition.skill is None or not definition.is_current_on(day):
+            continue
+        name = f"'{definition.competence_name}' ({definition.competence_id})"
+        if not catalogue.rows_for(definition) and definition.competence_id not in in_lms:
+            yield MappingFinding(MappingCode.MW01, f"{name} has no mapping to the LMS")
+        if version_family(definition) not in in_esr:
+            yield MappingFinding(MappingCode.MW02, f"no certification is told to ESR as {name}")
+
+
+def _check_scope(rows: Iterable[NumberedRow], catalogue: Catalogue) -> Iterator[MappingFinding]:
+    for number, row, definition in rows:
+        if row.to_esr and not catalogue.is_sent_to_esr(row, definition):
+            yield MappingFinding(MappingCode.MW03, f"'{row.said}' is not one of those that ESR is told of", (number,))
+
+
+def _check_successors(catalogue: Catalogue) -> Iterator[MappingFinding]:
+    for number, row, old, new in find_successions(catalogue):
+        ended = f"ESR ended {old.competence_id} on {old.date_to} and started {new.competence_id} on {new.date_from}"
+        yield MappingFinding(MappingCode.MW04, f"{ended}; '{row.certification}' does not know it yet", (number,))
+
+
+def _check_against_lms(rows: Iterable[NumberedRow], catalogue: Catalogue, day: date) -> Iterator[MappingFinding]:
+    """Check the mappings against the LMS's list of certifications, if it provides one.
+
+    A mapping that has ended may still name a deleted certification. An LMS without renewals lists only what can be
+    rated, which is not what people complete there.
+    """
+    if catalogue.listed is None:
+        return
+    renews = any(certification.renewal for certification in catalogue.listed.values())
+    numbers: dict[str, list[int]] = defaultdict(list)
+    current: dict[str, list[int]] = defaultdict(list)
+    for number, row, _ in rows:
+        if not (row.to_lms or renews):
+            continue
+        numbers[row.certification].append(number)
+        if row.until is None or day <= row.until:
+            current[row.certification].append(number)
+    for name, group in sorted(numbers.items()):
+        if name not in catalogue.listed:
+            code = MappingCode.ME06 if current[name] else MappingCode.MW05
+            yield MappingFinding(code, f"the LMS has no certification '{name}'", tuple(current[name] or group))
+        elif not catalogue.listed[name].renewal:
+            continue
+        elif (listed := catalogue.listed_renewal(name)) is None:
+            yield MappingFinding(MappingCode.MW07, f"'{name}' has no usable periods in the LMS", tuple(group))
+        elif catalogue.renewal_for(name) != listed:
+            yield MappingFinding(MappingCode.MW06, f"the LMS renews '{name}' otherwise than 'renewals' says", tuple(group))
+
+
+def _key(row: MappingRow, definition: Definition | None) -> str:
+    return definition.competence_id if definition else row.said
+
+
+def _subject(row: MappingRow, definition: Definition | None) -> tuple[str, ...]:
+    return version_family(definition) if definition else (row.said,)
+
+
+def _reachable(start: str, steps: dict[str, set[tuple[str, str]]]) -> set[str]:
+    seen: set[str] = set()
+    pending = [start]
+    while pending:
+        for _, end in steps.get(pending.pop(), ()):
+            if end not in seen:
+                seen.add(end)
+                pending.append(end)
+    return seen
+
+
+def _span(row: MappingRow, definition: Definition | None = None) -> tuple[date, date]:
+    ends = [day for day in (row.until, definition.date_to if definition else None) if day]
+    return (row.starts or date.min, min(ends, default=date.max))
+
+
+def _spans_overlap(first: tuple[date, date], second: tuple[date, date]) -> bool:
+    return max(first[0], second[0]) <= min(first[1], second[1])

@@ -1,0 +1,66 @@
+"""Republishes the current training decisions."""
+
+from collections.abc import Sequence
+from typing import Final
+
+import msgspec
+from sqlalchemy import select, tuple_
+
+from services.competency.decision_events import publish_decision
+from services.competency.deriver import DecisionDeriver
+from services.competency.domain import Decision
+from services.competency.meaning.decision import Verdict
+from services.competency.schema import DECISIONS, METADATA
+from shared.db.unit_of_work import UnitOfWork
+from shared.events import Cause
+from shared.retelling.outcomes import create_outcome_publisher
+from shared.retelling.republisher import StatePublisher
+
+_KEY: Final = (DECISIONS.c.person_id, DECISIONS.c.source, DECISIONS.c.key)
+
+_CURSOR_SEPARATOR: Final = "\x1f"
+
+
+def build_publishers(deriver: DecisionDeriver) -> dict[str, StatePublisher]:
+    """Return the publisher for each part of the state."""
+
+    async def publish_decisions(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
+        """Publish a page of decisions, ordered by person, source and key."""
+        mappings = await deriver.lock_mappings(uow, [vpd])
+        withdraws = mappings[vpd].on_removal == "withdraw"
+        query = select(DECISIONS).where(DECISIONS.c.vpd == vpd)
+        if after:
+            query = query.where(tuple_(*_KEY) > tuple_(*after.split(_CURSOR_SEPARATOR)))
+        rows = (await uow.connection.execute(query.order_by(*_KEY).limit(limit))).all()
+        decisions = [(row, msgspec.convert(row.decision, Decision)) for row in rows]
+        ended = [row.person_id for row, candidate in decisions if _is_ended_mirror(candidate)]
+        mirrored = await _load_mirrors(uow, vpd, ended) if ended else frozenset()
+        for row, decision in decisions:
+            if not _is_ended_mirror(decision) or (row.person_id, *decision.mirror_key) not in mirrored:
+                _republish(uow, (vpd, row.person_id), decision, row.revision, withdraws)
+        return _CURSOR_SEPARATOR.join((rows[-1].person_id, rows[-1].source, rows[-1].key)) if len(rows) == limit else ""
+
+    return {"decisions": publish_decisions, "fates": create_outcome_publisher("competency", METADATA)}
+
+
+def _is_ended_mirror(decision: Decision) -> bool:
+    """Whether ESR had its own copy of an LMS completion and has since deleted it."""
+    return decision.verdict == "removed" and decision.source == "esr" and bool(decision.completed_at)
+
+
+async def _load_mirrors(uow: UnitOfWork, vpd: str, people: Sequence[str]) -> frozenset[tuple[str, str, str]]:
+    """Return the person, competence and date of ESR's own copies of these people's completions."""
+    condition = (DECISIONS.c.vpd == vpd) & DECISIONS.c.person_id.in_(set(people)) & (DECISIONS.c.verdict == "mirror")
+    rows = await uow.connection.execute(select(DECISIONS.c.person_id, DECISIONS.c.decision).where(condition))
+    return frozenset((row.person_id, *msgspec.convert(row.decision, Decision).mirror_key) for row in rows)
+
+
+def _republish(uow: UnitOfWork, key: tuple[str, str], decision: Decision, revision: int, withdraws: bool) -> None:
+    from_esr = decision.source == "esr"
+    cause = Cause("feed", decision.version.file, decision.version.file_no) if from_esr else Cause("feed", "", 0)
+    if decision.verdict == "removed":
+        previous_verdict: Verdict = ("mirror" if _is_ended_mirror(decision) else "evidence") if from_esr else "to_esr"
+        removed = msgspec.structs.replace(decision, verdict=previous_verdict)
+        publish_decision(uow, key, None, removed, revision, cause, withdraws)
+    elif decision.verdict != "unmapped":  # only reported to operators
+        publish_decision(uow, key, decision, None, revision, cause, withdraws)

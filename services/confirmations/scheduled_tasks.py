@@ -1,0 +1,22 @@
+"""The nightly task of ``confirmations``: check for overdue confirmations."""
+
+from collections.abc import Mapping
+
+from services.confirmations.monitor import ConfirmationMonitor
+from shared.config import TrustConfig
+from shared.nights.tasks import ScheduledTask, StepRun
+from shared.nights.schedule import Step
+
+
+def overdue_check_step(trust: TrustConfig) -> Step:
+    """Return the schedule of the check for overdue confirmations."""
+    return Step("answers-due", trust.calendar.latest, "each", trust.calendar.days)
+
+
+def build_overdue_task(monitor: ConfirmationMonitor) -> ScheduledTask:
+    """Return the task that reports overdue items and counts open and overdue ones on every file day."""
+
+    async def work(night: StepRun) -> Mapping[str, int]:
+        return await monitor.check(night.vpd, night.day)
+
+    return ScheduledTask(overdue_check_step, work)

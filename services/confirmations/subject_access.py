@@ -1,0 +1,34 @@
+"""The personal data that ``confirmations`` stores, for the subject access export."""
+
+from collections.abc import Callable
+from typing import Final
+
+from sqlalchemy import ColumnElement, Table, select
+
+from services.confirmations.schema import ANSWERS, COMPLETIONS, DIFFERENCES, FINDINGS, ITEMS
+from shared.subject_access import KEPT_INDEFINITELY, KEPT_WHILE_CURRENT, PersonalDataTable, DataSubject, by_person
+
+
+def _by_reference(table: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
+    """Match rows by the person's references, because findings do not name a person."""
+
+    def matches(who: DataSubject) -> ColumnElement[bool]:
+        references = select(ITEMS.c.reference).where(ITEMS.c.vpd == who.vpd, ITEMS.c.person_id == who.person_id)
+        return table.c.reference.in_(references) & (table.c.reference != "")
+
+    return matches
+
+
+def _matches_confirmations(who: DataSubject) -> ColumnElement[bool]:
+    """Match confirmations by person ID, or by reference if they do not name a person."""
+    unnamed = (ANSWERS.c.person_id == "") & _by_reference(ANSWERS)(who)
+    return (ANSWERS.c.vpd == who.vpd) & ((ANSWERS.c.person_id == who.person_id) | unnamed)
+
+
+PERSONAL_DATA: Final = (
+    PersonalDataTable(COMPLETIONS, "completions that are told to ESR", KEPT_INDEFINITELY, by_person(COMPLETIONS)),
+    PersonalDataTable(ITEMS, "each record that was sent to ESR, and how it ended", KEPT_INDEFINITELY, by_person(ITEMS)),
+    PersonalDataTable(ANSWERS, "ESR's answers to these records", KEPT_INDEFINITELY, _matches_confirmations),
+    PersonalDataTable(FINDINGS, "answers of ESR that did not fit", KEPT_INDEFINITELY, _by_reference(FINDINGS)),
+    PersonalDataTable(DIFFERENCES, "what ESR's full files show otherwise", KEPT_WHILE_CURRENT, by_person(DIFFERENCES)),
+)

@@ -1,0 +1,154 @@
+"""Validates a dead letter's record, before a replay and for display.
+
+ESR's records are validated against the trust's profile, rows of the LMS's files against their known columns, and events
+and outcomes against their types. Only the format is checked: whether the person is known, or a newer record exists, is
+up to the service that owns the record.
+"""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from functools import lru_cache
+
+import msgspec
+
+from shared import events, outcomes
+from shared.bundles import bundle
+from shared.codes import Code, LmsCode, MessageCode
+from shared.config import BridgeConfig
+from shared.esr.faults import RecordCode
+from shared.esr.profile import Profile, load_profile
+from shared.lms.files.subjects import SUBJECTS, Subject
+from shared.lms.files.field_error import MAX_FIELD_LENGTH
+from shared.messaging.message import Message
+from shared.saved.cell_errors import CELL_ERROR
+
+_SUBJECTS = {subject.record: subject for subject in SUBJECTS.values()}
+_CODES: Mapping[str, Code] = {str(code): code for kind in (RecordCode, LmsCode, MessageCode) for code in kind}
+_EVENTS = frozenset(events.NAMES.values())
+_INTERNAL_DECODERS: Mapping[str, Callable[[bytes], object]] = {".outcomes": outcomes.decode_outcomes, bundle.BUNDLE_SUFFIX: bundle.decode_bundle}
+"""Decoders of internal messages other than events, by the suffix of their type."""
+
+
+@dataclass(frozen=True, slots=True)
+class RecordFinding:
+    """One validation error. ``text`` names columns, never values; ``column`` is empty for the whole record."""
+
+    code: str
+    column: str
+    text: str
+
+    @property
+    def as_json(self) -> dict[str, str]:
+        """The finding as JSON, with its advice."""
+        return {"code": self.code, "column": self.column, "text": self.text, "advice": get_advice(self.code)}
+
+
+def get_meaning(code: str) -> str:
+    """Return a code's meaning; empty if the code is unknown."""
+    return _CODES[code].meaning if code in _CODES else ""
+
+
+def get_advice(code: str) -> str:
+    """Return a code's advice for operators; empty if the code is unknown."""
+    return _CODES[code].advice if code in _CODES else ""
+
+
+class RecordValidator:
+    """Validates records, using each trust's profile."""
+
+    def __init__(self, config: BridgeConfig | None = None) -> None:
+        self._profiles = {trust.vpd: trust.profile for trust in config.trusts} if config else {}
+
+    def get_key_columns(self, message: Message) -> tuple[str, ...]:
+        """Return the columns that make the key of an ESR record; empty for anything else."""
+        profile = self._get_profile(message.vpd)
+        code = _record_code(profile, message.type) if profile else ""
+        return profile.records[code].key if profile and code else ()
+
+    def check(self, message: Message) -> tuple[RecordFinding, ...]:
+        """Return the validation errors of a dead letter's body; empty if it can be replayed."""
+        if message.type in _EVENTS:
+            return _check_decodable(lambda: events.decode(message.type, message.body))
+        decoder = next((read for ending, read in _INTERNAL_DECODERS.items() if message.type.endswith(ending)), None)
+        if decoder is not None:
+            return _check_decodable(lambda: decoder(message.body))
+        try:
+            fields = msgspec.json.decode(message.body, type=dict[str, str])
+        except msgspec.DecodeError:
+            return (RecordFinding(MessageCode.R901, "", "the body is not a flat object of texts"),)
+        if any("\0" in value for value in fields.values()):
+            return (RecordFinding(RecordCode.R106, "", "a column holds a NUL character, which cannot be stored"),)
+        entity = message.type.partition(".")[0]
+        if entity in _SUBJECTS and message.stream not in ("feed", "cmc"):
+            return tuple(_check_lms_row(_SUBJECTS[entity], fields))
+        return self._check_esr_record(message, fields)
+
+    def _check_esr_record(self, message: Message, fields: Mapping[str, str]) -> tuple[RecordFinding, ...]:
+        profile = self._get_profile(message.vpd)
+        if profile is None:
+            return ()
+        code = _record_code(profile, message.type)
+        if not code:
+            return (RecordFinding(MessageCode.R903, "", "no record of the trust's profile has this type"),)
+        return tuple(
+            RecordFinding(str(fault.code), fault.column or "", fault.text)
+            for fault in profile.rows[code].check(fields)
+            if not fault.warning
+        )
+
+    def _get_profile(self, vpd: str) -> Profile | None:
+        return _load_cached_profile(self._profiles[vpd]) if vpd in self._profiles else None
+
+
+def list_new_findings(before: tuple[RecordFinding, ...], after: tuple[RecordFinding, ...]) -> tuple[RecordFinding, ...]:
+    """Return the validation errors that an edit would add."""
+    known = {(finding.code, finding.column) for finding in before}
+    return tuple(finding for finding in after if (finding.code, finding.column) not in known)
+
+
+def clear_profile_cache() -> None:
+    """Clear the cached profiles, for a process that runs several commands in turn."""
+    _load_cached_profile.cache_clear()
+
+
+def _record_code(profile: Profile, type_: str) -> str:
+    return next((code for code, routing in profile.routing.items() if routing == type_), "")
+
+
+def _check_lms_row(subject: Subject, fields: Mapping[str, str]) -> list[RecordFinding]:
+    findings = [
+        RecordFinding(RecordCode.R108, "", f"there is a column that no {subject.record} has")
+        for name in fields
+        if name not in subject.fields
+    ][:1]
+    findings += [RecordFinding(LmsCode.L101, name, f"{name} is mandatory") for name in subject.mandatory if not fields.get(name)]
+    for name, value in fields.items():
+        if name in subject.times and not _is_timestamp(value):
+            findings.append(RecordFinding(LmsCode.L103, name, f"{name} is not a valid date or time"))
+        if len(value) > MAX_FIELD_LENGTH:
+            findings.append(RecordFinding(LmsCode.L104, name, f"{name} is too long"))
+        if CELL_ERROR.fullmatch(value):
+            findings.append(RecordFinding(LmsCode.L109, name, f"{name}: {LmsCode.L109.meaning}"))
+    return findings
+
+
+def _is_timestamp(value: str) -> bool:
+    try:
+        datetime.fromisoformat(value)
+    except ValueError:
+        return False
+    return True
+
+
+def _check_decodable(decode: Callable[[], object]) -> tuple[RecordFinding, ...]:
+    try:
+        decode()
+    except (msgspec.DecodeError, KeyError, ValueError):
+        return (RecordFinding(MessageCode.R901, "", "the body is not one of this type"),)
+    return ()
+
+
+@lru_cache(maxsize=64)
+def _load_cached_profile(profile: str) -> Profile:
+    return load_profile(profile)

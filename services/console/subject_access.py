@@ -1,0 +1,152 @@
+"""Assembles the subject access export: every service's data about a person, and their dead letters.
+
+The export is never partial: an unavailable service is an error.
+"""
+
+import asyncio
+import json
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from datetime import UTC, datetime
+from typing import Any, Final
+
+from sqlalchemy import insert, select
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.console import store
+from services.console.dead_letters import views
+from services.console.search_hashes import STAFF_NUMBER_FIELDS as NUMBERS
+from services.console.search_hashes import hash_staff_number
+from services.console.schema import AUDIT_EVENTS, LETTERS, STAFF
+from shared.clock import Clock
+from shared.db.engine import TrustReader
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.subject_access import KEPT_INDEFINITELY
+
+SERVICES: Final = ("people", "competency", "outbound", "confirmations", "ingest")
+"""The services to query, in the order in which they appear in the export."""
+
+NOT_INCLUDED: Final = (
+    "Raw files of ESR and the LMS. They are deleted after archive_days of the settings, and not searched.",
+    "Backups of the database and of the archive. The trust decides how long it keeps them.",
+    "Messages between the services, which are on their way for seconds and say what the parts above say.",
+    "What records of other people say of this one, for example as somebody's manager.",
+    "Accounts of the LMS that were looked at when this person's account was sought. They may be other people's.",
+    "Who looked at this file. The audit tells that.",
+    "Logs hold no personal data: ids of records, numbers of lines and codes only.",
+)
+
+Section = dict[str, Any]
+FetchSections = Callable[[str], Awaitable[list[Section]]]
+"""Returns one service's data about the person."""
+
+
+async def build_export(fetch: FetchSections, reader: TrustReader, clock: Clock, vpd: str, person_id: str) -> dict[str, Any]:
+    """Return the export: ``vpd``, ``person_id``, ``made_at``, ``services`` and ``not_included``.
+
+    Exceptions from ``fetch`` propagate.
+    """
+    results = await asyncio.gather(*(fetch(service) for service in SERVICES))
+    parts = dict(zip(SERVICES, results, strict=True))
+    async with reader.trust(vpd) as connection:
+        letters = await export_dead_letters(connection, vpd, {person_id, *list_staff_numbers(parts["people"])})
+    services = [{"service": name, "sections": sections} for name, sections in (*parts.items(), ("console", letters)) if sections]
+    return {
+        "vpd": vpd,
+        "person_id": person_id,
+        "made_at": clock.now().isoformat(),
+        "services": services,
+        "not_included": list(NOT_INCLUDED),
+    }
+
+
+async def export_and_audit(
+    work: UnitOfWorkFactory, reader: TrustReader, fetch: FetchSections, vpd: str, person_id: str, who: str, why: str
+) -> dict[str, Any]:
+    """Return the export, and record who requested it and why. Exceptions from ``fetch`` propagate."""
+    async with work.engine.begin() as connection:
+        subject = hash_staff_number(await store.get_or_create_staff_key(connection, vpd), vpd, person_id)
+    file = await build_export(fetch, reader, work.clock, vpd, person_id)
+    async with work.engine.begin() as connection:
+        entry = {"vpd": vpd, "at": datetime.now(UTC), "who": who, "subject": subject, "column": "", "why": why}
+        await connection.execute(insert(AUDIT_EVENTS).values(entry | {"deed": "downloaded a person's file (json)"}))
+    return file
+
+
+def list_staff_numbers(sections: Sequence[Section]) -> set[str]:
+    """Return the person's staff numbers other than the person ID."""
+    rows = (row for section in sections if section["name"] == "facts" for row in section["rows"])
+    values = (row["data"].get(name) for row in rows for name in NUMBERS if isinstance(row.get("data"), Mapping))
+    return {value for value in values if isinstance(value, str) and value.strip()}
+
+
+async def export_dead_letters(connection: AsyncConnection, vpd: str, numbers: set[str]) -> list[Section]:
+    """Return the dead letters that contain any of these staff numbers, as received and after each edit."""
+    key = await store.get_staff_key(connection, vpd)
+    hashes = sorted({hash_staff_number(key, vpd, number) for number in numbers})
+    about = select(STAFF.c.letter).where(STAFF.c.vpd == vpd, STAFF.c.hash.in_(hashes))
+    query = select(LETTERS).where(LETTERS.c.vpd == vpd, LETTERS.c.id.in_(about))
+    rows = (await connection.execute(query.order_by(LETTERS.c.file_no, LETTERS.c.line, LETTERS.c.id))).all()
+    letters, edits = [], []
+    for row in rows:
+        letters.append(views.to_summary(row) | {"record": _decode_body(store.decode_original(row).body)})
+        for edit in await store.list_edits(connection, vpd, row.id):
+            entry = {"letter": row.id, "number": edit.number, "at": edit.at.isoformat(), "record": _decode_body(edit.body)}
+            edits.append(entry | {"columns": edit.columns})
+    sections = (
+        ("dead_letters", "records about the person that failed, as received", letters),
+        ("edits", "what operators made of them", edits),
+    )
+    return [{"name": name, "about": about, "kept": KEPT_INDEFINITELY, "rows": rows} for name, about, rows in sections if rows]
+
+
+def flatten(row: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, str]]:
+    """Yield a row's non-empty values, each with its path."""
+    for name, value in row.items():
+        value_path = f"{path}.{name}" if path else name
+        if isinstance(value, Mapping):
+            yield from flatten(value, value_path)
+        elif isinstance(value, list):
+            yield from flatten({str(index): item for index, item in enumerate(value, 1)}, value_path)
+        elif value not in (None, ""):
+            yield value_path, value if isinstance(value, str) else json.dumps(value)
+
+
+def iter_values(file: Mapping[str, Any]) -> Iterator[tuple[str, str, int, str, str]]:
+    """Yield every value of an export as service, section, row number, name and value."""
+    for service in file["services"]:
+        for section in service["sections"]:
+            for number, row in enumerate(section["rows"], 1):
+                for name, value in flatten(row):
+                    yield service["service"], section["name"], number, name, value
+
+
+def summarise_export(file: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """Return the export without values: each section's row count and field names."""
+    return [
+        {
+            "service": service["service"],
+            "sections": [
+                {
+                    "name": section["name"],
+                    "about": section["about"],
+                    "kept": section["kept"],
+                    "rows": len(section["rows"]),
+                    "names": sorted({name for row in section["rows"] for name, _ in flatten(row)}),
+                }
+                for section in service["sections"]
+            ],
+        }
+        for service in file["services"]
+    ]
+
+
+def make_file_name(file: Mapping[str, Any], kind: str, today: datetime) -> str:
+    """Return a download name that reveals nothing about the person."""
+    return f"person-{file['vpd']}-{today:%Y%m%d-%H%M%S}.{kind}"
+
+
+def _decode_body(body: bytes) -> Any:  # noqa: ANN401 - JSON
+    try:
+        return json.loads(body)
+    except ValueError:
+        return body.decode("utf-8", "replace")

@@ -1,0 +1,38 @@
+"""The route that exports everything that all services store about one person."""
+
+from typing import Any
+
+from fastapi import APIRouter, Depends, HTTPException
+
+from services.console.api import reject_nul_characters
+from services.console.subject_access import export_and_audit
+from shared.contracts import common
+from shared.contracts import console as contract
+from shared.db.engine import TrustReader
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.network.service_client import ServiceClient, ServiceError
+from shared.service.routing import Vpd, handle
+
+
+def make_person_router(reader: TrustReader, work: UnitOfWorkFactory, client: ServiceClient) -> APIRouter:
+    """Return the route."""
+    router = APIRouter(tags=["one person's file"], dependencies=[Depends(reject_nul_characters)])
+
+    @handle(router, contract.EXPORT_PERSON)
+    async def export_person(vpd: Vpd, said: contract.ExportRequest) -> dict[str, Any]:
+        """Everything every service holds of one person, values included. Who asked, and why, is written down.
+
+        It is a POST, so that a person ID stands in no address. 503 when a service cannot be asked: there is no file
+        with gaps.
+        """
+
+        async def fetch_sections(service: str) -> list[dict[str, Any]]:
+            try:
+                data = await client.call(common.GET_PERSONAL_DATA.on(service).at(vpd, said.person_id))
+            except ServiceError:
+                raise HTTPException(503, f"{service} does not answer; the file would have a gap") from None
+            return [section.to_json() for section in data.sections]
+
+        return await export_and_audit(work, reader, fetch_sections, vpd, said.person_id, said.who, said.why)
+
+    return router

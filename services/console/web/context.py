@@ -1,0 +1,281 @@
+"""Shared page infrastructure: the request context, authorisation, form parsing and rendering."""
+
+import secrets
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from http import HTTPStatus
+from pathlib import Path
+from typing import Any, Final
+from urllib.parse import parse_qsl, quote, urlencode, urlsplit
+
+from jinja2 import Environment, FileSystemLoader, StrictUndefined
+from starlette.requests import Request
+from starlette.responses import HTMLResponse, RedirectResponse, Response
+
+from services.console.attention import SettingsErrors, create_issue_check
+from services.console.needs.collection import AttentionReport, collect_issues
+from services.console.web import uploads
+from services.console.web import formatting
+from services.console.web.access.demo import DemoAccounts
+from services.console.web.access.oidc import IdentityProvider
+from services.console.web.access.rights import PAGES, Caller, OpenAccess, Right
+from services.console.web.access.sessions import Session, SessionStore, hash_secret
+from shared.clock import Clock
+from shared.config import BridgeConfig, TrustConfig
+from shared.db.engine import TrustReader
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.network.service_client import ServiceClient
+from shared.saved.text import NotTextError
+from shared.service.credentials import SIGN_IN, use_credential
+from shared.service.request_context import use_request
+
+MAX_FORM_BYTES: Final = 64 * 1024
+MAX_FORM_FIELDS: Final = 1000
+WEB_DIR: Final = Path(__file__).parent
+
+
+class PageError(Exception):
+    """Raised to respond with an error page."""
+
+    def __init__(self, status: int, sentence: str) -> None:
+        super().__init__(sentence)
+        self.status = status
+        self.sentence = sentence
+
+
+@dataclass(frozen=True, slots=True)
+class ConsoleContext:
+    """The dependencies shared by all pages."""
+
+    config: BridgeConfig
+    work: UnitOfWorkFactory
+    reader: TrustReader
+    clock: Clock
+    client: ServiceClient
+    sessions: SessionStore
+    provider: IdentityProvider | None = None
+    demo: DemoAccounts | None = None
+    """Local accounts, used only in the demo."""
+    faults: SettingsErrors = dict
+    """Settings errors by trust; the key ``files`` holds those that belong to no trust."""
+    templates: Environment = field(init=False)
+
+    def __post_init__(self) -> None:
+        """Load the templates. An undefined name in a template raises an error instead of rendering empty."""
+        loader = FileSystemLoader(WEB_DIR / "templates")
+        environment = Environment(loader=loader, autoescape=True, undefined=StrictUndefined, trim_blocks=True)
+        environment.lstrip_blocks = True
+        environment.filters |= formatting.FILTERS
+        environment.globals |= {"Right": Right}
+        object.__setattr__(self, "templates", environment)
+
+    async def fetch_issues(self, trusts: Sequence[TrustConfig]) -> AttentionReport:
+        """Query every service for the issues that currently need attention at these trusts."""
+        async with self.work.reading() as connection:
+            return await collect_issues(self.client, create_issue_check(self.faults), connection, trusts, self.clock.now())
+
+    @property
+    def secure(self) -> bool:
+        """Whether cookies are HTTPS-only. The demo runs on localhost, where some browsers need plain HTTP."""
+        return self.demo is None
+
+    def cookie_name(self, name: str) -> str:
+        """Return a cookie's full name. The prefix makes browsers reject a cookie set by another host."""
+        return f"{'__Host-' if self.secure else ''}esrbridge-{name}"
+
+    def set_cookie(self, response: Response, name: str, value: str, seconds: int | None = None) -> None:
+        """Set an HttpOnly, SameSite cookie."""
+        response.set_cookie(
+            self.cookie_name(name), value, max_age=seconds, path="/", secure=self.secure, httponly=True, samesite="lax"
+        )
+
+    def delete_cookie(self, response: Response, name: str) -> None:
+        """Remove a cookie."""
+        response.delete_cookie(self.cookie_name(name), path="/", secure=self.secure, httponly=True, samesite="lax")
+
+
+@dataclass(slots=True)
+class PageRequest:
+    """One request, with its session and form data."""
+
+    site: ConsoleContext
+    request: Request
+    session: Session | None
+    form: Mapping[str, str] = field(default_factory=dict)
+    files: Mapping[str, uploads.Upload] = field(default_factory=dict)
+    """The uploaded files, by field name."""
+    fresh: str = ""
+    """A new value for the sign-in form's CSRF cookie, if the browser has none yet."""
+
+    @property
+    def caller(self) -> Caller:
+        """The signed-in user. Public pages must not use this."""
+        if self.session is None:
+            raise PageError(401, "You need to sign in.")
+        return self.session.caller
+
+    @property
+    def vpd(self) -> str:
+        """The VPD in the URL."""
+        return str(self.request.path_params.get("vpd", ""))
+
+    @property
+    def trust(self) -> TrustConfig:
+        """The configuration of the trust in the URL."""
+        trust = self.site.config.trust(self.vpd)
+        if trust is None:
+            raise PageError(404, "There is no such trust here.")
+        return trust
+
+    @property
+    def settings_faults(self) -> Sequence[str]:
+        """Settings errors for this trust, plus those that belong to no trust."""
+        faults = self.site.faults()
+        return tuple(dict.fromkeys((*faults.get(self.vpd, ()), *faults.get("files", ()))))
+
+    def may(self, right: Right) -> bool:
+        """Whether the user has this right at the trust in the URL."""
+        return self.session is not None and self.caller.may(self.vpd, right)
+
+    def path(self, *parts: str, **params: str) -> str:
+        """Return the URL of one of this trust's pages."""
+        query = {name: value for name, value in params.items() if value}
+        url = "/".join(("/trusts", self.vpd, *(quote(part, safe="") for part in parts)))
+        return f"{url}?{urlencode(query)}" if query else url
+
+    def asked(self, name: str) -> str:
+        """Return a query parameter, truncated and without NUL characters, which the database cannot store."""
+        return self.request.query_params.get(name, "").replace("\0", "").strip()[:300]
+
+    @property
+    def csrf(self) -> str:
+        """The CSRF token for this user's forms."""
+        if self.session is not None:
+            return self.session.csrf
+        cookie = self.request.cookies.get(self.site.cookie_name("form"), "")
+        if not cookie and not self.fresh:
+            self.fresh = secrets.token_urlsafe(24)
+        return hash_secret(f"form {cookie or self.fresh}")
+
+    def page(self, template: str, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for a template
+        """Render a page."""
+        frame = {
+            "visit": self,
+            "signed_in": self.session.caller if self.session else None,
+            "csrf": self.csrf,
+            "trusts": self._trusts(),
+            "here": self.request.url.path,
+            "demo": self.site.demo is not None,
+        }
+        response = HTMLResponse(self.site.templates.get_template(template).render(**frame | said), status)
+        if self.fresh:
+            self.site.set_cookie(response, "form", self.fresh)
+        return response
+
+    def _trusts(self) -> list[TrustConfig]:
+        allowed_vpds = self.session.caller.trusts if self.session else []
+        return [trust for trust in self.site.config.trusts if trust.vpd in allowed_vpds]
+
+
+Page = Callable[[PageRequest], Awaitable[Response]]
+
+
+def endpoint(site: ConsoleContext, method: str, path: str, page: Page) -> Callable[[Request], Awaitable[Response]]:
+    """Wrap a page as a route that authenticates and authorises the user first.
+
+    Raises KeyError if the page is missing from the permissions table.
+    """
+    required_right = PAGES[method, path]
+
+    async def handle_request(request: Request) -> Response:
+        # htmx polls automatically, which does not count as user activity.
+        is_user_activity = "HX-Request" not in request.headers
+        session = await site.sessions.find(request.cookies.get(site.cookie_name("session"), ""), by_hand=is_user_activity)
+        context = PageRequest(site, request, session)
+        try:
+            if session is None and required_right is not OpenAccess.PUBLIC:
+                return _redirect_to_sign_in(request)
+            _check_right(context, required_right)
+            if method == "POST":
+                context.form, context.files = await _read_form(request)
+                _check_csrf(context)
+            who, display_name = (session.caller.who, session.caller.name) if session else ("", "")
+            with use_credential(SIGN_IN), use_request(who, display_name):
+                return await page(context)
+        except PageError as error:
+            return error_page(context, error.status, error.sentence)
+
+    return handle_request
+
+
+def _check_right(context: PageRequest, required_right: Right | OpenAccess) -> None:
+    if isinstance(required_right, OpenAccess):
+        return
+    if context.vpd not in context.caller.trusts or context.site.config.trust(context.vpd) is None:
+        raise PageError(404, "There is no such page, or it is about a trust you have no role at.")
+    if not context.may(required_right):
+        raise PageError(403, "Your roles at this trust do not include this.")
+
+
+def _redirect_to_sign_in(request: Request) -> Response:
+    if request.method != "GET":
+        # Return to the form's page, where our script restores what the user typed.
+        page = urlsplit(request.headers.get("referer", ""))
+        if page.netloc != request.headers.get("host", "") or not page.path.startswith("/trusts/"):
+            return RedirectResponse("/sign-in", 303)
+        path = page.path + (f"?{page.query}" if page.query else "") + "#typed"
+        return RedirectResponse(f"/sign-in?{urlencode({'next': path})}", 303)
+    path = request.url.path + (f"?{request.url.query}" if request.url.query else "")
+    if "HX-Request" in request.headers:
+        return Response(status_code=401, headers={"HX-Redirect": "/sign-in"})
+    return RedirectResponse(f"/sign-in?{urlencode({'next': path})}", 303)
+
+
+async def _read_form(request: Request) -> tuple[dict[str, str], dict[str, uploads.Upload]]:
+    """Return a form's fields and its files. Raises PageError."""
+    content_type = request.headers.get("content-type", "")
+    with_file = content_type.partition(";")[0] == "multipart/form-data"
+    if not with_file and content_type.partition(";")[0] != "application/x-www-form-urlencoded":
+        raise PageError(415, "This is not a form of ours.")
+    whole_file = request.url.path.endswith(("/hand-in", "/mappings/spreadsheet"))
+    max_bytes = uploads.MAX_FILE_FORM_BYTES if whole_file else uploads.MAX_TEXT_FORM_BYTES if with_file else MAX_FORM_BYTES
+    body = bytearray()
+    async for chunk in request.stream():
+        body += chunk
+        if len(body) > max_bytes:
+            raise PageError(413, "The form is too large.")
+    files: dict[str, uploads.Upload] = {}
+    try:
+        if with_file:
+            fields, files = await uploads.parse_form(content_type, bytes(body), decode_files=not whole_file)
+        else:
+            fields = dict(parse_qsl(body.decode("utf-8"), keep_blank_values=True, max_num_fields=MAX_FORM_FIELDS))
+    except NotTextError:
+        message = (
+            "The file is neither text nor an Excel workbook (.xlsx). Save it as one of them, and choose it again."
+        )
+        raise PageError(400, message) from None
+    except ValueError:
+        raise PageError(400, "The form cannot be read.") from None
+    if any("\0" in value for value in fields.values()):
+        raise PageError(400, "The form holds something that cannot be stored.")
+    return fields, files
+
+
+def _check_csrf(context: PageRequest) -> None:
+    """Reject cross-site forms, using the browser's origin headers and the CSRF token."""
+    headers = context.request.headers
+    address = context.site.config.console.address or ""
+    own_hosts = {headers.get("host", ""), urlsplit(address).netloc}
+    origin = headers.get("origin", "")
+    is_cross_site = headers.get("sec-fetch-site", "same-origin") not in ("same-origin", "none")
+    if is_cross_site or (origin and urlsplit(origin).netloc not in own_hosts):
+        raise PageError(403, "The form comes from another site.")
+    if not secrets.compare_digest(context.form.get("csrf", "").encode(), context.csrf.encode()):
+        raise PageError(403, "The form is out of date. Go back, load the page again and send it once more.")
+
+
+def error_page(context: PageRequest, status: int, sentence: str) -> Response:
+    """Render an error page."""
+    title = {403: "You cannot do this", 404: "Page not found", 429: "Too many attempts", 503: "Sorry, there is a fault"}
+    return context.page("frame/error.html", status, title=title.get(status, HTTPStatus(status).phrase), sentence=sentence)

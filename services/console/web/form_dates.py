@@ -1,0 +1,14 @@
+"""Parses dates typed into forms: 31/03/2026, 31 March 2026 or 2026-03-31."""
+
+from datetime import date
+from typing import Final
+
+from shared.saved.dates import parse_datetime
+
+DATE_FORMAT_MESSAGE: Final = "Write the day as 31/03/2026"
+
+
+def parse_form_date(text: str) -> date | None:
+    """Return the date in the text, or None if it is not a date."""
+    timestamp = parse_datetime(text)
+    return timestamp.date() if timestamp else None

@@ -1,0 +1,137 @@
+"""Template filters that format numbers, dates and times in the style of the NHS content guide."""
+
+import re
+from collections.abc import Callable, Mapping
+from datetime import date, datetime
+from typing import Any, Final
+
+from shared.accounting import WORDS
+from shared.answers import descriptions as answer_words
+from shared.clock import LONDON
+from shared.codes import Code, CompletionCode, ConfirmationCode, LmsCode, MessageCode
+from shared.esr.faults import FileCode, RecordCode
+from shared.service.credentials import VIA_CONSOLE
+
+_CODE_TYPES: Final[tuple[type[Code], ...]] = (FileCode, RecordCode, LmsCode, MessageCode, ConfirmationCode, CompletionCode)
+_ACRONYMS: Final = frozenset({"esr", "lms", "url", "vpd"})
+_COMMAND: Final = re.compile(r" \(`esrbridge [^`]+`\)")
+"""Matches a command in brackets, which pages omit because they have a button for it."""
+_CODES: Final[dict[str, Code]] = {code.value: code for kind in _CODE_TYPES for code in kind}
+
+
+def format_number(value: int | str) -> str:
+    """Format 12345 as 12,345. Strings are returned unchanged."""
+    return value if isinstance(value, str) else f"{value:,}"
+
+
+def format_date(value: str | date) -> str:
+    """Format 2026-03-04 as 4 March 2026."""
+    parsed = date.fromisoformat(value) if isinstance(value, str) else value
+    return f"{parsed.day} {parsed:%B %Y}"
+
+
+def format_external_date(value: str) -> str:
+    """Format a date from another system, or return it unchanged if it is not a valid date."""
+    try:
+        return format_date(value[:10]) if value else "not said"
+    except ValueError:
+        return value
+
+
+def format_timestamp(value: str | datetime | None) -> str:
+    """Format a timestamp as 4 March 2026, 6:30am, in UK time."""
+    if value is None:
+        return "not yet"
+    parsed = datetime.fromisoformat(value) if isinstance(value, str) else value
+    local = parsed.astimezone(LONDON)
+    clock = f"{local.hour % 12 or 12}:{local:%M}{'am' if local.hour < 12 else 'pm'}"
+    return f"{format_date(local.date())}, {clock}"
+
+
+def humanise(value: str) -> str:
+    """Format dead_lettered as Dead lettered, and lms as LMS."""
+    if value in _ACRONYMS:
+        return value.upper()
+    text = value.replace("_", " ").replace("-", " ")
+    return text[:1].upper() + text[1:]
+
+
+def capitalise_first(value: str) -> str:
+    """Capitalise the first letter."""
+    return value[:1].upper() + value[1:]
+
+
+MENU_LABELS: Final = {
+    "tonight": "Last night",
+    "dead-letters": "Records that failed",
+    "guards": "Approvals",
+    "matches": "Accounts",
+    "person": "One person",
+}
+"""Short menu labels. Other pages are labelled from their URL."""
+
+
+def menu_label(page: str) -> str:
+    """Return a page's menu label."""
+    return MENU_LABELS.get(page, humanise(page))
+
+
+def result_label(group: str) -> str:
+    """Format dead_lettered as Failed."""
+    return capitalise_first(WORDS.get(group, humanise(group)))
+
+
+def format_count(value: int, singular: str, plural: str = "") -> str:
+    """Format a count with its noun: 1 file, 2 files."""
+    return f"{format_number(value)} {singular if value == 1 else plural or singular + 's'}"
+
+
+def code_meaning(code: str) -> str:
+    """Return a code's meaning, or an empty string for an unknown code."""
+    return _CODES[code].meaning if code in _CODES else ""
+
+
+def code_advice(code: str) -> str:
+    """Return the advice for a code, or an empty string for an unknown code."""
+    return _CODES[code].advice if code in _CODES else ""
+
+
+def explain_completion_code(code: str) -> dict[str, str]:
+    """Return a completion code's meaning and advice, which can differ for files that we sent."""
+    return {name: _COMMAND.sub("", text).replace("`", "") for name, text in answer_words.describe_code(code).items()}
+
+
+def explain_code_field(service: str, name: str, value: str) -> str:
+    """Explain a code in a service's row, or return an empty string if the value is not a known code."""
+    if name.rpartition(".")[2] not in CODE_FIELDS or value not in _CODES:
+        return ""
+    completion_help = explain_completion_code(value) if service in ("outbound", "confirmations") else {}
+    explanation = completion_help or {"meaning": code_meaning(value), "advice": code_advice(value)}
+    return f"{explanation['meaning']}. {explanation['advice']}"
+
+
+CODE_FIELDS: Final = frozenset({"code", "withheld_code", "reason"})
+"""Names of the fields in which services store codes."""
+
+
+def name_actor(entry: Mapping[str, Any]) -> str:
+    """Return who did something, marked if the name is self-declared and was not passed on by the console."""
+    is_marked = entry.get("self_declared") and entry.get("credential") != VIA_CONSOLE
+    return f"{entry['who']} (self-declared)" if is_marked else str(entry["who"])
+
+
+FILTERS: Final[dict[str, Callable[..., Any]]] = {
+    "actor": name_actor,
+    "number": format_number,
+    "day": format_date,
+    "known_day": format_external_date,
+    "moment": format_timestamp,
+    "plain": humanise,
+    "count": format_count,
+    "menu": menu_label,
+    "result": result_label,
+    "sentence": capitalise_first,
+    "meaning": code_meaning,
+    "advice": code_advice,
+    "of_completion": explain_completion_code,
+}

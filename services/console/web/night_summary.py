@@ -1,0 +1,299 @@
+"""Summarises last night's processing from the services' responses. No I/O.
+
+A section is *act* only if an issue needs attention, according to the same list that feeds notifications and metrics. It
+is *wait* while work continues automatically, and *good* if there is nothing to do. A section whose data cannot be read
+is also *act*, because its state is unknown.
+"""
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import date, datetime
+from typing import Final, Literal
+
+from services.console.needs.acknowledgements import Acknowledgement
+from services.console.web import formatting
+from shared.attention.issues import Issue, IssueKind
+from shared.clock import LONDON
+from shared.json_types import Json
+
+State = Literal["act", "wait", "good"]
+
+RUNNING_STATUSES: Final = frozenset({"received", "checked", "ready", "splitting", "split"})
+_DATE: Final = re.compile(r"(?<!\d)(20\d{6})(?!\d)")
+_RANK: Final[dict[State, int]] = {"act": 0, "wait": 1, "good": 2}
+
+_ISSUE_KINDS_BY_SECTION: Final[Mapping[str, Sequence[IssueKind]]] = {
+    "files": (
+        IssueKind.FILE_LATE,
+        IssueKind.FEED_SILENT,
+        IssueKind.FILE_HELD,
+        IssueKind.FILE_QUARANTINED,
+        IssueKind.FILE_STUCK,
+        IssueKind.FILE_LOST,
+        IssueKind.FULL_FILE_NEEDED,
+    ),
+    "sent": (IssueKind.COMPLETIONS, IssueKind.ANSWERS_OVERDUE, IssueKind.ANSWERS_ODD, IssueKind.MISSING_IN_ESR, IssueKind.COMPLETIONS_PARKED),
+    "steps": (IssueKind.STEP_LATE,),
+    "letters": (IssueKind.DEAD_LETTERS, IssueKind.REPLAYS),
+    "mappings": (IssueKind.NOTHING_MAPPED, IssueKind.MAPPING_DRAFT),
+    "settings": (IssueKind.SETTINGS,),
+    "notifications": (IssueKind.NOTIFICATIONS_FAILING,),
+}
+"""The issue kinds shown in each section; all others appear under accounts."""
+
+
+@dataclass(frozen=True, slots=True)
+class SummarySection:
+    """One section of the nightly summary."""
+
+    key: str
+    title: str
+    state: State
+    sentence: str
+    facts: Sequence[tuple[str, int | str]] = ()
+    page: str = ""
+    """The trust's page that has the details."""
+    running: Sequence["FileProgress"] = ()
+    notes: Sequence[str] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class FileProgress:
+    """The progress of a file that is being processed."""
+
+    name: str
+    done: int
+    of: int
+
+
+@dataclass(frozen=True, slots=True)
+class NightData:
+    """The services' responses for one trust. A field is None if its service was unavailable."""
+
+    now: datetime
+    matters: Sequence[Issue] = ()
+    """Issues that need attention."""
+    acknowledged: Sequence[Acknowledgement] = ()
+    unread: Sequence[str] = ()
+    """Services whose issues could not be read."""
+    files: list[Json] | None = None
+    nights: list[Json] | None = None
+    refused: list[Json] | None = None
+    guards: list[Json] | None = None
+    matches: list[Json] | None = None
+    site: Json | None = None
+    letters: Mapping[str, int] = field(default_factory=dict)
+    """Open dead letters by code."""
+    uncounted: frozenset[str] = frozenset()
+    """Codes whose count is only a lower bound."""
+    settings: Sequence[str] = ()
+    """Validation errors in the trust's settings."""
+
+    def is_acknowledged(self, what: IssueKind) -> bool:
+        """Whether an issue of this kind is acknowledged."""
+        return any(item.what is what for item in self.acknowledged)
+
+    def of(self, key: str) -> list[Issue]:
+        """Return a section's issues, except those that will resolve by themselves."""
+        section_by_kind = {what: part for part, kinds in _ISSUE_KINDS_BY_SECTION.items() for what in kinds}
+        return [issue for issue in self.matters if section_by_kind.get(issue.what, "accounts") == key and not issue.is_transient(self.now)]
+
+
+def summarise_night(data: NightData) -> list[SummarySection]:
+    """Return the sections of a trust's nightly summary, in display order."""
+    today = data.now.astimezone(LONDON).date()
+    return [
+        _unavailable_section("files", "Files from ESR and the LMS", "ingest")
+        if data.files is None
+        else summarise_files(data.files, data.of("files"), today),
+        _unavailable_section("accounted", "Every line accounted for", "ingest")
+        if data.files is None
+        else summarise_lines(data.files, today),
+        _unavailable_section("sent", "Completions sent to ESR", "confirmations")
+        if data.nights is None or data.refused is None
+        else summarise_completions(data.nights, data.refused, data.of("sent")),
+        summarise_steps(data.of("steps"), data.unread),
+        summarise_dead_letters(data.letters, data.uncounted, data.of("letters")),
+        summarise_accounts(data, today),
+        *_part_if_needed("mappings", "Mappings", data, "mappings"),
+        *_part_if_needed("notifications", "Notifications", data, "settings"),
+        *(
+            [summarise_settings(data.settings, acknowledged=data.is_acknowledged(IssueKind.SETTINGS))]
+            if data.settings
+            else _part_if_needed("settings", "Settings", data, "settings")
+        ),
+    ]
+
+
+def worst_state(parts: Sequence[SummarySection]) -> State:
+    """Return the most severe state among the sections."""
+    return min((part.state for part in parts), key=_RANK.__getitem__, default="good")
+
+
+def date_in_file_name(name: str) -> date | None:
+    """Return the day in a file's name, if it has one."""
+    match = _DATE.search(name)
+    try:
+        return datetime.strptime(match.group(1), "%Y%m%d").date() if match else None  # noqa: DTZ007 - a day only
+    except ValueError:
+        return None
+
+
+def received_date(file: Json) -> date:
+    """Return the date on which a file was received, in UK time."""
+    return datetime.fromisoformat(file["received_at"]).astimezone(LONDON).date()
+
+
+def file_cursor(file: Json) -> str:
+    """Return a file's pagination cursor, in the format ``ingest`` uses."""
+    return f"{file['received_at']}~{file['name']}~{file['sha256']}"
+
+
+def latest_files(files: Sequence[Json], today: date) -> list[Json]:
+    """Return the files of the latest date up to today, plus any that are in progress or held."""
+    days = [day for file in files if (day := date_in_file_name(file["name"])) and day <= today]
+    newest = max(days, default=today)
+    return [file for file in files if date_in_file_name(file["name"]) == newest or file["status"] in RUNNING_STATUSES | {"held"}]
+
+
+def summarise_files(files: Sequence[Json], issues: Sequence[Issue], today: date) -> SummarySection:
+    """Summarise whether the files arrived."""
+    title = "Files from ESR and the LMS"
+    if not files:
+        return SummarySection("files", title, "act", "No file has ever come for this trust.", page="files")
+    tonight = latest_files(files, today)
+    running = [FileProgress(file["name"], _count_finished_lines(file), file["records"]) for file in tonight if file["status"] in RUNNING_STATUSES]
+    held = [file for file in tonight if file["status"] == "held"]
+    notes = [f"{file['name']} is held ({file['code']})." for file in held]
+    facts = [("Files of the newest day", len(tonight)), ("At work", len(running)), ("Held", len(held))]
+    if issues:
+        return SummarySection("files", title, "act", describe_issues(issues), facts, "files", running, notes)
+    if running or held:
+        return SummarySection("files", title, "wait", "Files are being worked on.", facts, "files", running, notes)
+    newest = max((day for file in files if (day := date_in_file_name(file["name"]))), default=None)
+    last = f"The newest is of {newest.day} {newest:%B %Y}." if newest else "None carries a date in its name."
+    return SummarySection("files", title, "good", f"All files that came were taken. {last}", facts, "files")
+
+
+def summarise_lines(files: Sequence[Json], today: date) -> SummarySection:
+    """Summarise whether every line has a result."""
+    title = "Every line accounted for"
+    tonight = [file for file in latest_files(files, today) if file["accounted"]]
+    if not tonight:
+        return SummarySection("accounted", title, "wait", "No file of the newest day has been applied yet.", page="files")
+    groups: dict[str, int] = {}
+    for file in tonight:
+        for group, number in file["accounted"].items():
+            groups[group] = groups.get(group, 0) + number
+    records = sum(file["records"] for file in tonight)
+    settled = sum(_count_finished_lines(file) for file in tonight)
+    names = [(formatting.result_label(group), number) for group, number in groups.items() if number]
+    facts: list[tuple[str, int | str]] = [("Lines", records), *names]
+    if all(file["adds_up"] for file in tonight):
+        return SummarySection("accounted", title, "good", "The sum over all lines is right.", facts, "files")
+    rest = records - settled
+    return SummarySection("accounted", title, "wait", f"{rest:,} lines have no result yet; work goes on.", facts, "files")
+
+
+def summarise_completions(nights: Sequence[Json], refused: Sequence[Json], issues: Sequence[Issue]) -> SummarySection:
+    """Summarise the completions sent to ESR and their confirmations."""
+    title = "Completions sent to ESR"
+    notes = [
+        f"{rejection.get('standing', rejection['number'])} refused: {_describe_rejection(rejection)}"
+        for rejection in refused
+        if rejection.get("standing", rejection["number"])
+    ]
+    if not nights:
+        message = "Nothing was sent in the last seven days."
+        state: State = "act" if issues else "good"
+        return SummarySection("sent", title, state, describe_issues(issues) or message, page="completions", notes=notes)
+    newest = nights[0]
+    facts: list[tuple[str, int | str]] = [
+        ("Sent", newest["sent"]),
+        ("Confirmed", newest["confirmed"]),
+        ("Refused", newest["refused"]),
+        ("Open", newest["open"]),
+        ("Overdue", sum(issue.number for issue in issues if issue.what is IssueKind.ANSWERS_OVERDUE)),
+    ]
+    last = date.fromisoformat(newest["day"])
+    last_sent = f"The last file left on {last.day} {last:%B %Y}."
+    if issues:
+        return SummarySection("sent", title, "act", f"{describe_issues(issues)} {last_sent}", facts, "completions", notes=notes)
+    if newest["open"] or notes:
+        sentence = "ESR has not answered everything yet." if newest["open"] else "ESR refused some; work goes on."
+        return SummarySection("sent", title, "wait", f"{sentence} {last_sent}", facts, "completions", notes=notes)
+    return SummarySection("sent", title, "good", f"ESR confirmed everything. {last_sent}", facts, "completions")
+
+
+def summarise_steps(issues: Sequence[Issue], silent: Sequence[str]) -> SummarySection:
+    """Summarise late scheduled steps and unavailable services."""
+    title = "Steps of the night"
+    notes = [f"{service} cannot be asked." for service in silent]
+    notes += [f"{formatting.humanise(issue.code)} was not done in time." for issue in issues]
+    if notes:
+        return SummarySection("steps", title, "act", "A step is late or failed, or a service is silent.", notes=notes)
+    return SummarySection("steps", title, "good", "Every step ran when it was due.")
+
+
+def summarise_dead_letters(by_code: Mapping[str, int], uncounted: frozenset[str], issues: Sequence[Issue]) -> SummarySection:
+    """Summarise the open dead letters."""
+    title = "Records that failed"
+    number = sum(by_code.values())
+    ordered = sorted(by_code.items(), key=lambda item: -item[1])
+    facts = [(code, f"more than {letters:,}" if code in uncounted else letters) for code, letters in ordered]
+    if issues:
+        return SummarySection("letters", title, "act", describe_issues(issues), facts, "dead-letters")
+    if number:
+        return SummarySection(
+            "letters", title, "wait", "They are acknowledged, or held until a later day.", facts, "dead-letters"
+        )
+    return SummarySection("letters", title, "good", "No record failed that waits for somebody.", page="dead-letters")
+
+
+def summarise_accounts(data: NightData, today: date) -> SummarySection:
+    """Summarise LMS account issues that need a decision."""
+    title = "Accounts in the LMS"
+    if data.guards is None or data.matches is None:
+        return _unavailable_section("accounts", title, "outbound")
+    held = sum(guard["waiting"] for guard in data.guards if guard["day"] == today.isoformat())
+    site = data.site or {}
+    findings = [finding["sentence"] for finding in site.get("findings", [])]
+    facts = [("People to match", len(data.matches)), ("Suspensions held", held)]
+    if issues := data.of("accounts"):
+        page = "guards" if held else "matches" if data.matches else ""
+        return SummarySection("accounts", title, "act", describe_issues(issues), facts, page, notes=findings)
+    if site.get("waits"):
+        note = f"The LMS is left alone for now ({site['code']}); it is tried again by itself."
+        return SummarySection("accounts", title, "wait", "The LMS is away.", facts, notes=[note])
+    return SummarySection("accounts", title, "good", "Nothing about accounts waits for a decision.", facts)
+
+
+def summarise_settings(faults: Sequence[str], *, acknowledged: bool = False) -> SummarySection:
+    """Summarise settings errors, which leave the previous settings active."""
+    sentence = "What the files say of this trust cannot be used. It goes on with its former settings."
+    return SummarySection("settings", "Settings", "wait" if acknowledged else "act", sentence, page="settings", notes=faults)
+
+
+def describe_issues(issues: Sequence[Issue]) -> str:
+    """Describe the issues, once per kind."""
+    return " ".join(f"{formatting.capitalise_first(what.meaning)}." for what in dict.fromkeys(issue.what for issue in issues))
+
+
+def _part_if_needed(key: str, title: str, data: NightData, page: str) -> list[SummarySection]:
+    issues = data.of(key)
+    return [SummarySection(key, title, "act", describe_issues(issues), page=page)] if issues else []
+
+
+def _unavailable_section(key: str, title: str, service: str) -> SummarySection:
+    return SummarySection(key, title, "act", f"This cannot be told: the service {service} does not answer.")
+
+
+def _count_finished_lines(file: Json) -> int:
+    return sum(number for group, number in file["accounted"].items() if group != "pending")
+
+
+def _describe_rejection(rejection: Json) -> str:
+    explanation = formatting.explain_completion_code(rejection["code"])
+    meaning = rejection.get("meaning") or explanation["meaning"]
+    return f"{rejection['code']}, {meaning}. What to do: {explanation['advice']}"

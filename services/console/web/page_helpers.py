@@ -1,0 +1,120 @@
+"""What pages share when they call other services: auditing, error pages and form fields."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from typing import Any, Final, ParamSpec, TypeVar
+
+from services.console import store
+from services.console.audit_store import AuditStore
+from services.console.search_hashes import hash_staff_number
+from services.console.web.context import PageError, PageRequest
+from shared.audit import Outcome
+from shared.contracts.operation import AnyOperation, Audit, Operation
+from shared.network.service_client import NotFoundError, RefusedError, ServiceError, ServiceUnavailableError
+from shared.service.auditing import create_audit_entry
+
+Fields = ParamSpec("Fields")
+Result = TypeVar("Result")
+
+MAX_REASON_LENGTH: Final = 1000
+REASON_REQUIRED_MESSAGE: Final = "Say why, so that others can understand it later"
+
+
+async def fetch(
+    context: PageRequest, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs
+) -> Result:
+    """Return a service's response. Raises RefusedError, or PageError if it is unavailable or lacks the resource."""
+    service = operation.service
+    try:
+        return await context.site.client.call(operation, *_, **fields)
+    except NotFoundError:
+        raise PageError(404, f"The service {service} has nothing of this for the trust.") from None
+    except ServiceUnavailableError:
+        raise PageError(503, f"The service {service} does not answer. Try again in a moment.") from None
+
+
+async def fetch_optional(
+    context: PageRequest, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs
+) -> Result | None:
+    """Return a service's response, or None on any failure, so that the rest of the page is still shown."""
+    try:
+        return await context.site.client.call(operation, *_, **fields)
+    except ServiceError:
+        return None
+
+
+async def fetch_json(
+    context: PageRequest, operation: Operation[Fields, Any], /, *_: Fields.args, **fields: Fields.kwargs
+) -> Any:  # noqa: ANN401 - JSON
+    """Like ``fetch``, for a page that adds keys to the response or formats its JSON."""
+    return operation.to_json(await fetch(context, operation, *_, **fields))
+
+
+async def fetch_optional_json(
+    context: PageRequest, operation: Operation[Fields, Any], /, *_: Fields.args, **fields: Fields.kwargs
+) -> Any:  # noqa: ANN401 - JSON
+    """Like ``fetch_optional``, for a page that adds keys to the response or formats its JSON."""
+    result = await fetch_optional(context, operation, *_, **fields)
+    return None if result is None else operation.to_json(result)
+
+
+async def call_action(
+    context: PageRequest, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs
+) -> Result:
+    """Call an action and audit it as its operation declares.
+
+    Raises RefusedError if the service refuses, and PageError if the outcome is unknown.
+    """
+    try:
+        result = await context.site.client.call(operation, *_, **fields)
+    except RefusedError:
+        await record_action(context, operation, fields, "refused")
+        raise
+    except ServiceUnavailableError:
+        await record_action(context, operation, fields, "no answer")
+        message = (
+            f"The service {operation.service} does not answer. It may have done this: look before you ask for it again."
+        )
+        raise PageError(503, message) from None
+    await record_action(context, operation, fields, "done")
+    return result
+
+
+async def record_action(context: PageRequest, operation: AnyOperation, fields: Mapping[str, object], outcome: Outcome) -> None:
+    """Add the console's own entry for an action that it passed on, under the signed-in user's name."""
+    if operation.audit is not None:
+        values = {**fields, **operation.path_parameters, "who": context.caller.who}
+        await AuditStore(context.site.work).record(
+            create_audit_entry(operation.service, operation.audit, values, outcome)
+        )
+
+
+def audit_as(operation: Operation[Fields, Result], action: str, subject: str) -> Operation[Fields, Result]:
+    """Return the operation with the action name and subject template that one page records for it."""
+    return replace(operation, audit=Audit(action, subject))
+
+
+async def load_person_hasher(context: PageRequest) -> Callable[[str], str]:
+    """Return a function that pseudonymises a person id for URLs and audits.
+
+    It uses the same keyed hash that indexes dead letters.
+    """
+    async with context.site.work.engine.begin() as connection:
+        key = await store.get_or_create_staff_key(connection, context.vpd)
+    return lambda person_id: hash_staff_number(key, context.vpd, person_id)
+
+
+def form_reason(context: PageRequest) -> str:
+    """Return the reason entered in the form, which may be empty."""
+    return context.form.get("why", "").strip()[:MAX_REASON_LENGTH]
+
+
+def form_field(context: PageRequest, name: str, max_length: int = 255) -> str:
+    """Return a form field, stripped and truncated; empty if it is missing."""
+    return context.form.get(name, "").strip()[:max_length]
+
+
+def parse_number(text: str, maximum: int = 999_999) -> int:
+    """Parse a whole number, capped at ``maximum``. Return 0 for any other text."""
+    is_valid = text.isascii() and text.isdecimal() and len(text) <= len(str(maximum))
+    return min(int(text), maximum) if is_valid else 0

@@ -1,0 +1,228 @@
+"""Completion pages: nightly totals, issues, one completion's history and operator decisions."""
+
+import asyncio
+from datetime import timedelta
+from typing import Any, Final
+
+from starlette.responses import RedirectResponse, Response
+
+from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
+from services.console.web.page_helpers import (
+    REASON_REQUIRED_MESSAGE,
+    call_action,
+    fetch_json,
+    fetch_optional,
+    fetch_optional_json,
+    load_person_hasher,
+    form_field,
+    form_reason,
+)
+from services.console.web.pages.completions import lists
+from services.console.web.pages.completions.decisions import fetch_decisions, available_decisions
+from services.console.web.context import Page, PageError, PageRequest
+from shared.contracts import confirmations, outbound
+from shared.contracts.people import SEARCH_PEOPLE
+from shared.json_types import Json
+from shared.network.service_client import RefusedError
+
+HISTORY_PERIOD: Final = timedelta(days=30)
+MAX_COMPLETIONS: Final = 50
+MAX_PEOPLE: Final = 5
+"""The limit on people per staff number; more than one is rare."""
+MAX_COUNTED: Final = 1000
+
+Problem = tuple[str, str]
+
+SUCCESS_MESSAGES: Final = {
+    "resend": "It is sent again with the next file, marked as a resend.",
+    "withdraw": "ESR is asked to give it back with the next file, or is never sent it.",
+    "restore": "It counts again; it goes with the next file.",
+    "settle": "It is given up: nothing more is sent of it until the LMS says something new.",
+    "reopen": "It is taken up again.",
+    "write": "The file was written; what is not delivered is on its way.",
+    "nothing": "There was nothing to write.",
+}
+
+
+async def overview(context: PageRequest) -> Response:
+    """Show the nightly totals, the issues that need attention and the search forms."""
+    return await _render_overview(context, done=SUCCESS_MESSAGES.get(context.asked("done"), ""))
+
+
+async def _render_overview(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+    since = context.site.clock.today() - HISTORY_PERIOD
+    nights = await fetch_json(context, confirmations.LIST_NIGHTS.at(context.vpd), since=since)
+    refused, unmatched, late, cases = await asyncio.gather(
+        fetch_optional_json(context, confirmations.LIST_REFUSALS.at(context.vpd)),
+        fetch_optional_json(context, confirmations.LIST_ANOMALIES.at(context.vpd), limit=MAX_COUNTED),
+        fetch_optional_json(context, confirmations.LIST_ITEMS.at(context.vpd), overdue=True, limit=MAX_COUNTED),
+        fetch_optional_json(context, outbound.LIST_CASES.at(context.vpd), limit=MAX_COUNTED),
+    )
+    needs = {
+        "refused": None if refused is None else sum(rejection.get("standing", rejection["number"]) for rejection in refused),
+        "unmatched": None if unmatched is None else len(unmatched["unmatched"]),
+        "overdue": None if late is None else len(late),
+        "cases": None if cases is None else len(cases),
+    }
+    variables = {"problem": None, "done": ""} | extra
+    return context.page(
+        "completions/nights.html",
+        status,
+        trust=context.trust,
+        nights=nights,
+        needs=needs,
+        most=MAX_COUNTED,
+        form=context.form,
+        **variables,
+    )
+
+
+async def find_person(context: PageRequest) -> Response:
+    """Show a person's completions. The staff number is posted, so that it appears in no URL or log."""
+    number = form_field(context, "staff", 60)
+    if not number:
+        return await _render_overview(context, 422, problem=("staff", "Enter a staff number"))
+    return await _render_person(context, number)
+
+
+async def _render_person(context: PageRequest, number: str, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+    people = await fetch_optional(context, SEARCH_PEOPLE.at(context.vpd), q=number)
+    ids = sorted({number, *(person.person_id for person in people or ())})[:MAX_PEOPLE]
+    completions: list[Json] = []
+    more = False
+    for person_id in ids:
+        page = await fetch_json(context, confirmations.GET_LEDGER.at(context.vpd), person_id=person_id, limit=MAX_COMPLETIONS)
+        completions += page["completions"]
+        more = more or bool(page["next"])
+    hash_person, seen = await load_person_hasher(context), {completion["person_id"] for completion in completions} or {number}
+    for person_id in sorted(seen):
+        who, action = context.caller.who, "looked up completions"
+        await context.site.sessions.record_audit(context.vpd, who, action, subject=hash_person(person_id))
+    return await _render_completions(context, completions, status, by_person=True, staff=number, more=more, away=people is None, **extra)
+
+
+async def show_history(context: PageRequest) -> Response:
+    """Show one completion's history, found by any of its references."""
+    return await _render_history(context, done=SUCCESS_MESSAGES.get(context.asked("done"), ""))
+
+
+async def _render_history(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+    reference = str(context.request.path_params.get("reference") or form_field(context, "reference"))
+    page = await fetch_json(context, confirmations.GET_LEDGER.at(context.vpd), reference=reference, limit=MAX_COMPLETIONS)
+    if not page["completions"]:
+        raise PageError(404, "Nothing was sent under this reference.")
+    return await _render_completions(context, page["completions"], status, reference=reference, **extra)
+
+
+async def _render_completions(context: PageRequest, completions: list[Json], status: int, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+    decisions = await asyncio.gather(*(fetch_decisions(context, completion) for completion in completions))
+    columns = await _find_fault_columns(context, completions)
+    variables = {
+        "problem": None,
+        "done": "",
+        "by_person": False,
+        "staff": "",
+        "reference": "",
+        "more": False,
+        "away": False,
+    }
+    return context.page(
+        "completions/completion.html",
+        status,
+        trust=context.trust,
+        lives=[
+            {
+                "said": completion,
+                "decisions": past_decisions,
+                "offers": available_decisions(completion, past_decisions),
+                "fault_column": columns.get((completion["person_id"], completion["key"])),
+            }
+            for completion, past_decisions in zip(completions, decisions, strict=True)
+        ],
+        **(variables | extra),
+    )
+
+
+async def _find_fault_columns(context: PageRequest, completions: list[Json]) -> dict[tuple[str, str], str]:
+    """Return the column that makes a completion unsendable, by person and key. Only ``outbound`` knows it."""
+    columns: dict[tuple[str, str], str] = {}
+    for person_id in {completion["person_id"] for completion in completions if completion["withheld"]}:
+        cases = await fetch_optional_json(
+            context, outbound.LIST_CASES.at(context.vpd), person_id=person_id, key="", limit=MAX_COMPLETIONS
+        )
+        columns |= {(case["person_id"], case["key"]): case.get("column", "") for case in cases or ()}
+    return columns
+
+
+async def decide(context: PageRequest) -> Response:
+    """Resend, withdraw or abandon, or undo that, for one completion, a file or a rejection code."""
+    decision, why = form_field(context, "decision"), form_reason(context)
+    target = {name: form_field(context, name) for name in ("reference", "file", "code", "person_id", "key")}
+    target = {name: value for name, value in target.items() if value}
+    if not target:
+        raise PageError(422, "The form does not say what it is about.")
+    form_id = form_field(context, "place", 20) or "decide"
+    if decision not in ("resend", "withdraw", "restore", "settle", "reopen"):
+        return await _render_error(context, target, 422, (f"{form_id}-decision", "Choose what to do"))
+    if not why:
+        return await _render_error(context, target, 422, (f"{form_id}-why", REASON_REQUIRED_MESSAGE))
+    fields: dict[str, Any] = {"decision": decision, **target}
+    try:
+        await call_action(context, outbound.DECIDE_COMPLETION.at(context.vpd), who=context.caller.who, why=why, **fields)
+    except RefusedError as error:
+        return await _render_error(context, target, 409, (f"{form_id}-why", error.sentence))
+    if "person_id" in target:
+        return await _render_person(context, target["person_id"], done=SUCCESS_MESSAGES[decision])
+    return RedirectResponse(_return_url(context, target, decision), 303)
+
+
+def _return_url(context: PageRequest, target: dict[str, str], decision: str) -> str:
+    if "reference" in target:
+        return context.path("completions", "references", target["reference"], done=decision)
+    if "file" in target:
+        return context.path("completions", "files", target["file"], done=decision)
+    return context.path("completions", "items", state="rejected", code=target["code"], done=decision)
+
+
+async def _render_error(context: PageRequest, target: dict[str, str], status: int, problem: Problem) -> Response:
+    """Show the form's page again with the error."""
+    if "reference" in target:
+        return await _render_history(context, status, problem=problem)
+    if "file" in target:
+        return await lists.show_file(context, target["file"], status, problem=problem)
+    if "code" in target:
+        return await lists.show_items(context, {"code": target["code"], "state": "rejected"}, status, problem)
+    return await _render_person(context, target.get("person_id", ""), status, problem=problem)
+
+
+async def write_file(context: PageRequest) -> Response:
+    """Write a completion file now, or one for completions that missed a day's cut-off."""
+    why, typed = form_reason(context), form_field(context, "day", 40)
+    day = parse_form_date(typed)
+    if typed and day is None:
+        return await _render_overview(context, 422, problem=("write-day", f"{DATE_FORMAT_MESSAGE}, or leave it empty"))
+    if not why:
+        return await _render_overview(context, 422, problem=("write-why", REASON_REQUIRED_MESSAGE))
+    try:
+        done = await call_action(context, outbound.WRITE_COMPLETION_FILE.at(context.vpd), who=context.caller.who, why=why, day=day)
+    except RefusedError as error:
+        return await _render_overview(context, 409, problem=("write-why", error.sentence))
+    left = "write" if done.completions else "nothing"
+    return RedirectResponse(context.path("completions", done=left), 303)
+
+
+_BASE_PATH: Final = "/trusts/{vpd}/completions"
+PAGES: Final[dict[tuple[str, str], Page]] = {
+    ("GET", _BASE_PATH): overview,
+    ("POST", _BASE_PATH): find_person,
+    ("GET", f"{_BASE_PATH}/items"): lists.list_items,
+    ("GET", f"{_BASE_PATH}/refused"): lists.list_rejections,
+    ("GET", f"{_BASE_PATH}/unmatched"): lists.list_unmatched,
+    ("GET", f"{_BASE_PATH}/cases"): lists.list_cases,
+    ("POST", f"{_BASE_PATH}/cases"): lists.more_cases,
+    ("GET", f"{_BASE_PATH}/files"): lists.list_files,
+    ("GET", f"{_BASE_PATH}/files/{{name}}"): lists.file_detail,
+    ("GET", f"{_BASE_PATH}/references/{{reference}}"): show_history,
+    ("POST", f"{_BASE_PATH}/decide"): decide,
+    ("POST", f"{_BASE_PATH}/write"): write_file,
+}

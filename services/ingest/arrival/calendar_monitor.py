@@ -1,0 +1,157 @@
+"""Monitors the file calendar for silence, late files and early files. Each alarm is raised once."""
+
+from collections.abc import Callable, Mapping, Sequence
+from datetime import date, datetime, timedelta
+from itertools import groupby
+from operator import itemgetter
+from typing import Any, Final
+
+import structlog
+from sqlalchemy import select, text
+from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.ingest.arrival.calendar import LOOKBACK_DAYS, CalendarAlarm, FeedArrival, find_alarms
+from services.ingest.domain import FEED_STREAM, StreamFile
+from services.ingest.schema import ALARMS, FEEDS, FILES
+from shared import events
+from shared.clock import LONDON
+from shared.config import WEEKDAYS, TrustConfig
+from shared.db.conditions import one_of
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+
+log = structlog.get_logger(__name__)
+
+
+class CalendarMonitor:
+    """Compares each trust's received files with its calendar."""
+
+    def __init__(self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], ingested_count: Callable[[], int]) -> None:
+        self._work = work
+        self._calendars: Mapping[str, TrustConfig] = {trust.vpd: trust for trust in trusts}
+        self._ingested_count = ingested_count
+        self._last_check: tuple[datetime, int] | None = None
+
+    async def run(self) -> int:
+        """Raise new alarms and return their number.
+
+        Checks again only when the minute has changed or more files have been ingested.
+        """
+        now = self._work.clock.now().replace(tzinfo=None, second=0, microsecond=0)
+        state = (now, self._ingested_count())
+        if state == self._last_check:
+            return 0
+        raised = await self._raise_alarms(tuple(self._calendars), now)
+        self._last_check = state
+        return raised
+
+    async def check(self, vpd: str, day: date) -> dict[str, int]:
+        """Return whether a file was ``expected`` on a day, how many ``came``, and how many are accounted for.
+
+        Also raises any alarms now due.
+        """
+        await self._raise_alarms((vpd,), self._work.clock.now().replace(tzinfo=None, second=0, microsecond=0))
+        async with self._work.reading() as connection:
+            states = await _statuses_for_day(connection, vpd, day)
+        expected = WEEKDAYS[day.weekday()] in self._calendars[vpd].calendar.days
+        return {"expected": int(expected), "came": len(states), "accounted_for": states.count("complete")}
+
+    async def _raise_alarms(self, vpds: Sequence[str], now: datetime) -> int:
+        async with self._work.reading() as connection:
+            since = await _watched_since(connection, vpds, now)
+            arrivals = await _recent_arrivals(connection, vpds, now)
+            candidates = [
+                (vpd, alarm)
+                for vpd in vpds
+                for alarm in find_alarms(self._calendars[vpd].calendar, arrivals[vpd], since[vpd], now)
+            ]
+            new = await _filter_new(connection, candidates)
+        raised = 0
+        for vpd, alarms in groupby(new, key=itemgetter(0)):
+            async with self._work.unit() as uow:
+                for _, alarm in alarms:
+                    if await self._insert_alarm(uow.connection, vpd, alarm):
+                        _publish_alarm(uow, vpd, alarm)
+                        raised += 1
+        return raised
+
+    async def _insert_alarm(self, connection: AsyncConnection, vpd: str, alarm: CalendarAlarm) -> bool:
+        row = insert(ALARMS).values(vpd=vpd, kind=alarm.kind, subject=alarm.subject, raised_at=self._work.clock.now())
+        return bool((await connection.execute(row.on_conflict_do_nothing())).rowcount)
+
+
+async def list_alarms(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
+    """Return the alarms of a trust, the newest first."""
+    query = select(ALARMS).where(ALARMS.c.vpd == vpd).order_by(ALARMS.c.raised_at.desc(), ALARMS.c.subject)
+    return [
+        {"kind": row.kind, "subject": row.subject, "raised_at": row.raised_at.isoformat()}
+        for row in await connection.execute(query)
+    ]
+
+
+async def _watched_since(connection: AsyncConnection, vpds: Sequence[str], now: datetime) -> dict[str, datetime]:
+    """Return when monitoring of each trust began, starting it now for new trusts."""
+    query = select(FEEDS).where(one_of(FEEDS.c.vpd, vpds))
+    since = {row.vpd: row.watched_since for row in await connection.execute(query)}
+    if new := [vpd for vpd in vpds if vpd not in since]:
+        rows = [{"vpd": vpd, "watched_since": now} for vpd in new]
+        await connection.execute(insert(FEEDS).on_conflict_do_nothing(), rows)
+    return dict.fromkeys(new, now) | since
+
+
+async def _recent_arrivals(connection: AsyncConnection, vpds: Sequence[str], now: datetime) -> dict[str, list[FeedArrival]]:
+    """Return each trust's recent feed files, and its last one however old."""
+    after = now.replace(tzinfo=LONDON) - timedelta(days=LOOKBACK_DAYS + 1)
+    by_trust: dict[str, list[FeedArrival]] = {vpd: [] for vpd in vpds}
+    for row in await connection.execute(_ARRIVALS, {"vpds": list(vpds), "stream": FEED_STREAM, "after": after}):
+        day = StreamFile(row.name, "", row.number, 0, "", "checked").day
+        received = row.received_at.astimezone(LONDON).replace(tzinfo=None)
+        by_trust[row.vpd].append(FeedArrival(row.name, row.number, day, received))
+    return by_trust
+
+
+async def _filter_new(connection: AsyncConnection, candidates: Sequence[tuple[str, CalendarAlarm]]) -> list[tuple[str, CalendarAlarm]]:
+    """Leave out alarms that were raised before."""
+    columns = {
+        "vpd": [vpd for vpd, _ in candidates],
+        "kind": [alarm.kind for _, alarm in candidates],
+        "subject": [alarm.subject for _, alarm in candidates],
+    }
+    raised = {tuple(row) for row in await connection.execute(_RAISED, columns)} if candidates else set()
+    return [(vpd, alarm) for vpd, alarm in candidates if (vpd, alarm.kind, alarm.subject) not in raised]
+
+
+async def _statuses_for_day(connection: AsyncConnection, vpd: str, day: date) -> list[str]:
+    """Return the statuses of a day's feed files, whenever they arrived."""
+    query = select(FILES.c.name, FILES.c.number, FILES.c.status)
+    query = query.where(FILES.c.vpd == vpd, FILES.c.stream == FEED_STREAM, FILES.c.number > 0)
+    after = datetime.combine(day - timedelta(days=LOOKBACK_DAYS), datetime.min.time(), LONDON)
+    rows = await connection.execute(query.where(FILES.c.received_at > after))
+    return [row.status for row in rows if StreamFile(row.name, "", row.number, 0, "", "checked").day == day]
+
+
+def _publish_alarm(uow: UnitOfWork, vpd: str, alarm: CalendarAlarm) -> None:
+    cause = events.Cause(FEED_STREAM, alarm.name, alarm.number)
+    if alarm.kind == "silent":
+        event: events.FileEvent = events.FeedSilent(vpd=vpd, cause=cause, status="silent", days=alarm.days)
+    elif alarm.kind == "late":
+        event = events.FileLate(vpd=vpd, cause=cause, status="late", day=alarm.subject)
+    else:
+        event = events.FileEarly(vpd=vpd, cause=cause, status="early")
+    uow.emit(event, alarm.kind, alarm.subject)
+    log.warning("file calendar", vpd=vpd, kind=alarm.kind, file=alarm.name)
+
+
+_ARRIVALS: Final = text("""
+SELECT f.* FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
+    SELECT vpd, name, number, received_at FROM ingest.files
+    WHERE vpd = t.vpd AND stream = :stream AND number > 0 AND received_at > :after
+    UNION (SELECT vpd, name, number, received_at FROM ingest.files
+        WHERE vpd = t.vpd AND stream = :stream AND number > 0 ORDER BY received_at DESC LIMIT 1)
+) f
+""")
+
+_RAISED: Final = text("""
+SELECT vpd, kind, subject FROM ingest.alarms WHERE (vpd, kind, subject) IN (
+    SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:kind AS text[]), CAST(:subject AS text[])))
+""")

@@ -1,0 +1,165 @@
+"""Scans the inbound folders and archives new files."""
+
+import asyncio
+import os
+import time
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Final
+
+import structlog
+
+from services.ingest import store
+from services.ingest.arrival import versions
+from services.ingest.arrival.archive import Archive
+from services.ingest.arrival.records import write_record
+from services.ingest.source import FileSource
+from services.ingest.store import Arrival
+from shared import events
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.esr.faults import FileCode
+from shared.saved.names import is_ignored_name
+from shared.transport.local import translate_storage_errors
+from shared.transport.port import Entry
+
+INBOX_FOLDERS: Final = {"esr": "from-esr", "lms": "from-lms", "trust": "from-trust"}
+
+_Candidate = tuple[Path, int, int]
+"""A path, its size and its modification time in nanoseconds."""
+
+log = structlog.get_logger(__name__)
+
+
+class InboxScanner:
+    """Polls each trust's inbound folders and archives new files. The originals are left untouched."""
+
+    def __init__(
+        self,
+        work: UnitOfWorkFactory,
+        sources: Mapping[tuple[str, str], FileSource],
+        files: Path,
+        archive: Archive,
+        settle_seconds: float,
+    ) -> None:
+        self._work = work
+        self._sources = sources
+        self._files = files
+        self._archive = archive
+        self._settle_seconds = settle_seconds
+        self._seen: dict[str, tuple[int, int]] = {}
+        """Size and modification time of each ingested file, by path."""
+        self.ingested_count = 0
+        """Files ingested since the process started."""
+
+    async def run(self) -> int:
+        """Ingest new files and return their number. Raises StorageUnavailableError if archiving fails."""
+        ingested = 0
+        candidates, failure = await asyncio.to_thread(self._scan)
+        for (vpd, origin), files in candidates.items():
+            for path in await self._filter_new(vpd, origin, files):
+                ingested += await self._ingest(vpd, origin, path)
+        self.ingested_count += ingested
+        if failure:
+            raise failure
+        return ingested
+
+    async def would_overwrite(self, vpd: str, origin: str, entry: Entry) -> bool:
+        """Whether a different file that has not been ingested yet has the name of ``entry``."""
+        path = self._files / vpd / INBOX_FOLDERS[origin] / entry.name
+        with translate_storage_errors():
+            try:
+                stat = await asyncio.to_thread(path.stat)
+            except FileNotFoundError:
+                return False
+        signature = (stat.st_size, stat.st_mtime_ns)
+        if signature in ((entry.size, entry.mtime_ns), self._seen.get(str(path))) or is_ignored_name(entry.name):
+            return False
+        return bool(await self._filter_new(vpd, origin, [(path, *signature)]))
+
+    def _scan(self) -> tuple[dict[tuple[str, str], list[_Candidate]], OSError | None]:
+        """Return each folder's new files, and any read error. One unreadable folder does not block the others."""
+        candidates: dict[tuple[str, str], list[_Candidate]] = {}
+        failure: OSError | None = None
+        for vpd, origin in self._sources:
+            try:
+                files = self._list_candidates(vpd, origin)
+            except OSError as error:
+                failure = error
+                continue
+            if files:
+                candidates[vpd, origin] = files
+        return candidates, failure
+
+    def _list_candidates(self, vpd: str, origin: str) -> list[_Candidate]:
+        """Return the files that are new or changed and have become stable.
+
+        Folders hold years of files and are scanned every 2 seconds, so known files must be very cheap to skip.
+        """
+        candidates: list[_Candidate] = []
+        for entry in _list_files(f"{self._files}/{vpd}/{INBOX_FOLDERS[origin]}"):
+            try:
+                stat = entry.stat()
+            except FileNotFoundError:
+                continue
+            if self._seen.get(entry.path) == (stat.st_size, stat.st_mtime_ns) or is_ignored_name(entry.name):
+                continue
+            # The sender's clock may be ahead. What matters is that the file is not being written now.
+            if abs(time.time() - stat.st_mtime) >= self._settle_seconds:
+                candidates.append((Path(entry.path), stat.st_size, stat.st_mtime_ns))
+        return sorted(candidates)
+
+    async def _filter_new(self, vpd: str, origin: str, candidates: Sequence[_Candidate]) -> list[Path]:
+        """Filter out files already ingested by any process, without reading them again."""
+        if not candidates:
+            return []
+        names = [self._sources[vpd, origin].canonical_name(display_name(path)) for path, _, _ in candidates]
+        signatures = [(name, size, mtime) for name, (_, size, mtime) in zip(names, candidates, strict=True)]
+        async with self._work.reading() as connection:
+            known = await store.find_known(connection, vpd, signatures)
+        for (path, size, mtime), signature in zip(candidates, signatures, strict=True):
+            if signature in known:
+                self._seen[str(path)] = (size, mtime)
+        return [path for (path, _, _), signature in zip(candidates, signatures, strict=True) if signature not in known]
+
+    async def _ingest(self, vpd: str, origin: str, path: Path) -> int:
+        try:
+            archived = await asyncio.to_thread(self._archive.store_file, vpd, path)
+        except OSError as error:  # unreadable or removed; continue with the others
+            log.warning("file cannot be read", vpd=vpd, error=type(error).__name__)
+            return 0
+        if archived is None:
+            return 0  # still being written; retry on the next scan
+        sha256, stat = archived
+        name = self._sources[vpd, origin].canonical_name(display_name(path))
+        candidate = Arrival(vpd, name, sha256, origin, stat.st_size, stat.st_mtime_ns)
+        async with self._work.unit() as uow:
+            arrival = await versions.assign_name(uow.connection, candidate)
+            name = arrival.name
+            now = self._work.clock.now()
+            outcome = await store.add_arrival(uow.connection, arrival, now)
+            if outcome in (store.NEW, store.RECOVERED):
+                await asyncio.to_thread(write_record, self._archive.path(vpd, sha256), arrival, now)
+            cause = events.Cause("", name, 0)
+            if outcome == store.NEW:
+                uow.emit(events.FileReceived(vpd=vpd, cause=cause, status="received"), name, sha256)
+            elif outcome not in (store.KNOWN, store.RECOVERED):
+                repeated = events.FileRepeated(vpd=vpd, cause=cause, status="ignored", code=FileCode.F007)
+                uow.emit(repeated, name, sha256, outcome)
+                log.info("file already taken; ignored", vpd=vpd, code=FileCode.F007)
+        self._seen[str(path)] = (stat.st_size, stat.st_mtime_ns)
+        return int(outcome != store.KNOWN)
+
+
+def _list_files(folder: str) -> list[os.DirEntry[str]]:
+    """Return the files in a folder, or none if it does not exist."""
+    try:
+        with os.scandir(folder) as entries:
+            # Only pathlib handles every kind of broken link without raising.
+            return [entry for entry in entries if (Path(entry).is_file() if entry.is_symlink() else entry.is_file())]
+    except (FileNotFoundError, NotADirectoryError):
+        return []
+
+
+def display_name(path: Path) -> str:
+    """Return a file's name as text, replacing non-UTF-8 bytes that the database would reject."""
+    return os.fsencode(path.name).decode("utf-8", "replace")

@@ -1,0 +1,51 @@
+"""The endpoint for uploading whole files. An upload is processed like a file found in its folder."""
+
+import time
+from collections.abc import Mapping
+from hashlib import sha256
+from typing import Any, Final
+
+from fastapi import APIRouter, HTTPException, Request
+
+from services.ingest.arrival import versions
+from services.ingest.arrival.accept import ArchivePathResolver, accept_file
+from services.ingest.source import FileSource
+from services.ingest.store import Arrival
+from shared.contracts import ingest as contract
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.saved.names import is_ignored_name
+from shared.service.routing import Vpd, handle
+
+MAX_UPLOAD_BYTES: Final = 16 * 1024 * 1024
+"""Larger files must be put in their inbound folder."""
+
+_BODY: Final[dict[str, Any]] = {
+    "requestBody": {"required": True, "content": {"application/octet-stream": {"schema": {"type": "string"}}}}
+}
+
+
+def add_upload_route(
+    router: APIRouter, sources: Mapping[tuple[str, str], FileSource], work: UnitOfWorkFactory, archive_path: ArchivePathResolver
+) -> None:
+    """Add the upload route. ``sources`` is keyed by trust and origin."""
+
+    @handle(router, contract.UPLOAD_FILE, raw_body=True, openapi_extra=_BODY)
+    async def upload_file(vpd: Vpd, request: Request, query: contract.UploadQuery) -> dict[str, str]:
+        """Accept a file as if it had arrived in the folder of its origin. Look up its outcome by its name."""
+        name, origin = query.name, query.origin
+        source = sources.get((vpd, origin))
+        if source is None:
+            raise HTTPException(404, "this bridge does not serve that trust")
+        if is_ignored_name(name):
+            raise HTTPException(422, "files of this name are passed over")
+        content = bytearray()
+        async for chunk in request.stream():
+            content += chunk
+            if len(content) > MAX_UPLOAD_BYTES:
+                raise HTTPException(413, f"a file may have {MAX_UPLOAD_BYTES} bytes at most; put larger ones into their folder")
+        digest = sha256(content).hexdigest()
+        candidate = Arrival(vpd, source.canonical_name(name), digest, origin, len(content), mtime_ns=time.time_ns())
+        async with work.unit() as uow:
+            arrival = await versions.assign_name(uow.connection, candidate)
+            await accept_file(uow, archive_path, arrival, bytes(content), work.clock.now())
+        return {"vpd": vpd, "name": arrival.name, "sha256": digest}

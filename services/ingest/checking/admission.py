@@ -1,0 +1,191 @@
+"""Validates the structure of received files and decides which may be applied next."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import structlog
+
+from services.ingest import store
+from services.ingest.checking import roster
+from services.ingest.domain import FEED_STREAM, WAITING_STATUSES, StreamFile, AdmissionPolicy, AdmissionDecision, is_repeat_full_file, decide_admissions
+from services.ingest.source import FileCheckResult, FileSource
+from shared import events
+from shared.config import FileCalendar
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.errors import StorageUnavailableError
+from shared.esr.faults import Fault, FileCode
+from shared.esr.profile import Profile
+from shared.transient_errors import is_transient
+
+log = structlog.get_logger(__name__)
+
+
+class AdmissionController:
+    """Validates files and admits those that are next in order."""
+
+    def __init__(
+        self,
+        work: UnitOfWorkFactory,
+        sources: Mapping[tuple[str, str], FileSource],
+        policies: Mapping[str, AdmissionPolicy],
+        archive_path: Callable[[str, str], Path],
+        on_window_gap: Callable[[str], Awaitable[None]],
+        *,
+        bundles: bool = True,
+    ) -> None:
+        """``on_window_gap`` is called for a trust whose windows do not meet.
+
+        ``bundles`` allows bundling known records.
+        """
+        self._work = work
+        self._sources = sources
+        self._policies = policies
+        self._archive_path = archive_path
+        self._on_window_gap = on_window_gap
+        self._bundles = bundles
+
+    async def run(self) -> int:
+        """Validate new files and decide on waiting ones. Return the number of changes.
+
+        An archive outage (StorageUnavailableError) or database outage is raised after all other work is done, and the
+        file waits. Any other error during validation quarantines the file.
+        """
+        checked, failure = await self._validate_pending()
+        decided, admission_failure = await self._admit_waiting()
+        if error := failure or admission_failure:
+            raise error
+        return checked + decided
+
+    async def _validate_pending(self) -> tuple[int, Exception | None]:
+        async with self._work.reading() as connection:
+            waiting = await store.list_unchecked(connection, sorted({vpd for vpd, _ in self._sources}))
+        validated = 0
+        failure: Exception | None = None
+        for row in waiting:
+            try:
+                await self._validate_file(row)
+                validated += 1
+            except FileNotFoundError:  # archive recovery handles it
+                continue
+            except OSError as error:  # unreadable; continue with the others
+                log.warning("file cannot be checked", vpd=row.vpd, error=type(error).__name__)
+                failure = StorageUnavailableError(f"a file cannot be read from the archive ({type(error).__name__})")
+            except Exception as error:  # noqa: BLE001 - the others must not wait for it
+                failure = failure or error
+        return validated, failure
+
+    async def _validate_file(self, row: store.AnyRow) -> None:
+        source = self._sources[row.vpd, row.origin]
+        path = self._archive_path(row.vpd, row.sha256)
+        try:
+            await self._store_result(row, await asyncio.to_thread(source.check, path, row.name, row.vpd))
+        except Exception as error:
+            if is_transient(error):
+                raise
+            log.exception("file check failed unexpectedly", vpd=row.vpd)
+            fault = Fault(FileCode.F021, 0, None, f"{FileCode.F021.meaning} ({type(error).__name__})")
+            await self._store_result(row, replace(source.identify(row.name), faults=(fault,)))
+
+    async def _store_result(self, row: store.AnyRow, checked: FileCheckResult) -> None:
+        async with self._work.unit() as uow:
+            await store.lock_trust(uow.connection, row.vpd)
+            if await store.set_checked(uow.connection, row.vpd, row.name, row.sha256, checked):
+                if checked.faults:
+                    _publish_quarantined(uow, row, checked)
+                elif checked.stream == FEED_STREAM:
+                    people = self._sources[row.vpd, row.origin].read_people(self._archive_path(row.vpd, row.sha256), row.name)
+                    await roster.record_mentions(uow.connection, row.vpd, row.sha256, people)
+
+    async def _admit_waiting(self) -> tuple[int, Exception | None]:
+        changed = 0
+        failure: Exception | None = None
+        async with self._work.reading() as connection:
+            waiting = await store.streams_with_waiting(connection)
+        for vpd, stream in waiting:
+            if vpd not in self._policies:
+                continue  # a trust that is no longer served; its files stay where they are
+            try:
+                changed += await self._admit_stream(vpd, stream)
+            except Exception as error:  # noqa: BLE001 - the other trusts must not wait for it
+                failure = failure or error
+        return changed, failure
+
+    async def _admit_stream(self, vpd: str, stream: str) -> int:
+        async with self._work.unit() as uow:
+            await store.lock_trust(uow.connection, vpd)
+            files = await self._load_stream(uow, vpd, stream)
+            decisions = decide_admissions(stream, files, self._policies[vpd])
+            for decision in decisions:
+                bundled = self._bundles and stream == FEED_STREAM and is_repeat_full_file(decision.file, files)
+                await store.save_admission(uow.connection, vpd, decision, bundled=bundled)
+                if stream == FEED_STREAM:
+                    await _update_roster(uow, vpd, decision)
+                _publish_decision(uow, vpd, stream, decision)
+        if any(decision.code == FileCode.F008 for decision in decisions):
+            await self._on_window_gap(vpd)
+        return len(decisions)
+
+    async def _load_stream(self, uow: UnitOfWork, vpd: str, stream: str) -> Sequence[StreamFile]:
+        files = await store.load_stream(uow.connection, vpd, stream)
+        return [
+            replace(file, absence=await roster.count_absent(uow.connection, vpd, file.sha256))
+            if stream == FEED_STREAM and file.mode == "full" and file.status in WAITING_STATUSES
+            else file
+            for file in files
+        ]
+
+
+def build_policy(calendar: FileCalendar, profile: Profile) -> AdmissionPolicy:
+    """Return the admission policy from a trust's calendar and profile."""
+    control = profile.control
+    return AdmissionPolicy(
+        hold_gaps=control.sequence.gap == "hold",
+        check_windows=control.window.check != "none",
+        number_may_fall=control.sequence.reset_on_full,
+        full_files_a_week=calendar.full_files_a_week,
+        absent_percent=calendar.absent_percent,
+    )
+
+
+def _publish_quarantined(uow: UnitOfWork, row: store.AnyRow, checked: FileCheckResult) -> None:
+    code = checked.faults[0].code
+    event = events.FileQuarantined(vpd=row.vpd, cause=events.Cause("", row.name, 0), status="quarantined", code=code)
+    uow.emit(event, row.name, row.sha256)
+    # A name outside the profile could contain personal data, so it is not logged.
+    log.warning("file quarantined", vpd=row.vpd, file=row.name if checked.stream else "", code=code)
+
+
+async def _update_roster(uow: UnitOfWork, vpd: str, decision: AdmissionDecision) -> None:
+    """Merge an admitted file's people into the roster, and report those that a full file omits."""
+    file = decision.file
+    if decision.status == "refused":
+        await roster.delete_mentions(uow.connection, vpd, file.sha256)
+    if decision.status != "ready":
+        return
+    absent = await roster.merge_file(uow.connection, vpd, file)
+    if absent:
+        cause = events.Cause(FEED_STREAM, file.name, file.number)
+        uow.emit(events.PeopleAbsent(vpd=vpd, cause=cause, status="reported", absent=absent), file.name, file.sha256)
+        log.warning("people left out of a full file", vpd=vpd, file=file.name, count=absent)
+
+
+def _publish_decision(uow: UnitOfWork, vpd: str, stream: str, decision: AdmissionDecision) -> None:
+    file = decision.file
+    cause = events.Cause(stream, file.name, file.number)
+    if decision.status == "held":
+        uow.emit(events.FileHeld(vpd=vpd, cause=cause, status="held", code=decision.code), *_event_identity(decision))
+        if decision.code == FileCode.F017:
+            surplus = events.FullFilesSurplus(vpd=vpd, cause=cause, status="held", code=decision.code)
+            uow.emit(surplus, *_event_identity(decision))
+    elif decision.status == "refused":
+        event = events.FileQuarantined(vpd=vpd, cause=cause, status="refused", code=decision.code)
+        uow.emit(event, *_event_identity(decision))
+    else:
+        return
+    log.warning("file not applied", vpd=vpd, file=file.name, status=decision.status, code=decision.code)
+
+
+def _event_identity(decision: AdmissionDecision) -> tuple[str, str, str]:
+    return (decision.file.name, decision.file.sha256, decision.code)

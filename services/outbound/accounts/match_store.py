@@ -1,0 +1,191 @@
+"""Queries for account matches, pending referrals and the decision log."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Final
+
+import msgspec
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.accounts.matching import Match
+from services.outbound.desired_state_store import REDELIVER
+from services.outbound.schema import DECISIONS, MATCHES
+from shared.db.bulk import build_bulk_insert
+from shared.lms.writer_port import Candidate
+
+
+@dataclass(frozen=True, slots=True)
+class StoredMatch:
+    """The stored match between a person and an account."""
+
+    person_id: str
+    revision: int
+    state: str
+    reason: str
+    candidates: tuple[Candidate, ...]
+    lms_id: str = ""
+    idnumber_before: str = ""
+    excluded: tuple[str, ...] = ()
+
+    def candidate(self, lms_id: str) -> Candidate | None:
+        """Return one of the candidates."""
+        return next((option for option in self.candidates if option.lms_id == lms_id), None)
+
+
+@dataclass(frozen=True, slots=True)
+class MatchAttempt:
+    """The result of matching one person, with the candidates considered."""
+
+    person_id: str
+    revision: int
+    match: Match
+    candidates: Sequence[Candidate]
+
+    @property
+    def linked(self) -> Candidate | None:
+        """The account that was linked, if any."""
+        return next((option for option in self.candidates if option.lms_id == self.match.lms_id), None)
+
+
+@dataclass(frozen=True, slots=True)
+class AuditedDecision:
+    """A decision about a person or about suspensions, with who made it (or ``rule``) and why."""
+
+    subject: str
+    decision: str
+    who: str
+    why: str
+    details: dict[str, Any]
+
+
+async def load_matches(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, StoredMatch]:
+    """Return the stored matches of these people."""
+    rows = await connection.execute(_BY_PERSON, {"vpd": vpd, "person_id": sorted(set(people))})
+    return {row.person_id: _row_to_match(row) for row in rows}
+
+
+async def list_by_state(connection: AsyncConnection, vpd: str, state: str, rows: int) -> list[StoredMatch]:
+    """Return the matches in a state, oldest first."""
+    return [_row_to_match(row) for row in await connection.execute(_BY_STATE, {"vpd": vpd, "state": state, "rows": rows})]
+
+
+async def find_owners(connection: AsyncConnection, vpd: str, lms_ids: Sequence[str]) -> dict[str, str]:
+    """Return which of these accounts are linked already, and to whom."""
+    rows = await connection.execute(_OWNERS, {"vpd": vpd, "lms_id": sorted(set(lms_ids))})
+    return {row.lms_id: row.person_id for row in rows}
+
+
+async def save_attempts(connection: AsyncConnection, vpd: str, attempts: Sequence[MatchAttempt], now: datetime) -> None:
+    """Store match results, preserving any operator exclusions."""
+    if not attempts:
+        return
+    ordered = sorted(attempts, key=lambda attempt: attempt.person_id)
+    states = {"ask": "asked", "link": "linked", "new": "new"}
+    await connection.execute(
+        _UPSERT_MATCHES,
+        {
+            "vpd": vpd,
+            "changed_at": now,
+            "person_id": [attempt.person_id for attempt in ordered],
+            "revision": [attempt.revision for attempt in ordered],
+            "state": [states[attempt.match.verdict] for attempt in ordered],
+            "reason": [attempt.match.reason for attempt in ordered],
+            "candidates": [msgspec.json.encode(list(attempt.candidates)).decode() for attempt in ordered],
+            "lms_id": [attempt.match.lms_id for attempt in ordered],
+            "idnumber_before": [attempt.linked.idnumber if attempt.linked else "" for attempt in ordered],
+        },
+    )
+
+
+async def update_match(connection: AsyncConnection, vpd: str, row: StoredMatch, now: datetime) -> None:
+    """Store an operator's change to a match."""
+    await connection.execute(
+        _CHANGE,
+        {
+            "vpd": vpd,
+            "person_id": row.person_id,
+            "state": row.state,
+            "reason": row.reason,
+            "lms_id": row.lms_id,
+            "before": row.idnumber_before,
+            "excluded": list(row.excluded),
+            "now": now,
+        },
+    )
+
+
+async def record_decision(connection: AsyncConnection, vpd: str, decision: AuditedDecision, now: datetime) -> None:
+    """Append a decision to the permanent log."""
+    await connection.execute(
+        DECISIONS.insert().values(
+            vpd=vpd,
+            subject=decision.subject,
+            decision=decision.decision,
+            who=decision.who,
+            why=decision.why,
+            decided_at=now,
+            details=decision.details,
+        )
+    )
+
+
+async def requeue_account(connection: AsyncConnection, vpd: str, person_id: str, matched: str, *, reset: bool) -> None:
+    """Requeue a person's account. ``reset`` discards state that belonged to another person's account."""
+    values = {"vpd": vpd, "person_id": person_id, "matched": matched}
+    await connection.execute(_RESET if reset else _REQUEUE, values)
+    if reset:
+        await connection.execute(REDELIVER, {"vpd": vpd, "person_id": person_id})
+
+
+def _row_to_match(row: Any) -> StoredMatch:  # noqa: ANN401 - a row
+    return StoredMatch(
+        person_id=row.person_id,
+        revision=row.revision,
+        state=row.state,
+        reason=row.reason,
+        candidates=tuple(msgspec.convert(row.candidates, list[Candidate])),
+        lms_id=row.lms_id,
+        idnumber_before=row.idnumber_before,
+        excluded=tuple(row.excluded),
+    )
+
+
+_COLUMNS: Final = "person_id, revision, state, reason, candidates, lms_id, idnumber_before, excluded"
+
+_BY_PERSON: Final = text(
+    f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd AND person_id = ANY(CAST(:person_id AS text[]))"
+)
+
+_BY_STATE: Final = text(
+    f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd AND state = :state ORDER BY changed_at, person_id "
+    "LIMIT :rows"
+)
+
+_OWNERS: Final = text(
+    "SELECT lms_id, person_id FROM outbound.matches "
+    "WHERE vpd = :vpd AND lms_id <> '' AND lms_id = ANY(CAST(:lms_id AS text[]))"
+)
+
+_UPSERT_MATCHES: Final = build_bulk_insert(
+    MATCHES,
+    ("person_id", "revision", "state", "reason", "candidates", "lms_id", "idnumber_before"),
+    scalars=("vpd", "changed_at"),
+    on_conflict="update",
+)
+
+_CHANGE: Final = text(
+    "UPDATE outbound.matches SET state = :state, reason = :reason, lms_id = :lms_id, idnumber_before = :before, "
+    "excluded = CAST(:excluded AS text[]), changed_at = :now WHERE vpd = :vpd AND person_id = :person_id"
+)
+
+_REQUEUE: Final = text(
+    "UPDATE outbound.accounts SET matched = :matched, dirty = dirty OR :matched <> 'asked', refused = '' "
+    "WHERE vpd = :vpd AND person_id = :person_id"
+)
+
+_RESET: Final = text(
+    "UPDATE outbound.accounts SET matched = :matched, seen = NULL, jobs = '{}', jobs_dirty = true, refused = '', "
+    "dirty = :matched <> 'asked' WHERE vpd = :vpd AND person_id = :person_id"
+)

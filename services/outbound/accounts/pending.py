@@ -1,0 +1,221 @@
+"""Queries for accounts that differ from their desired state, and for recording the results.
+
+Nothing is pending until its source file is fully accounted for. An operation with an unknown outcome waits until the
+outcome can be looked up.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import date, datetime
+from typing import Final
+
+import msgspec
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.barriers import ACCOUNT_BARRIER, FILE_BARRIER
+from shared.events import Person
+from shared.lms.writer_port import Account
+
+UNRELEASED_SUSPENSION: Final = (
+    "{row}.closes_on <= :day AND {row}.seen IS NOT NULL AND NOT (CAST({row}.seen->>'suspended' AS boolean)) "
+    "AND NOT {row}.released"
+)
+"""SQL condition: the account is due to be suspended and that has not been released."""
+
+
+@dataclass(frozen=True, slots=True)
+class AccountRow:
+    """A person's latest state, and their account as last accepted by the LMS."""
+
+    person_id: str
+    revision: int
+    person: Person
+    seen: Account | None
+    matched: str = ""
+    directory_name: str = ""
+    closes_on: date | None = None
+    closed_on: date | None = None
+    """When the bridge last suspended the account, or found it already suspended when due."""
+    refused: str = ""
+    """The code of the last refusal."""
+    stream: str = ""
+    file_no: int = 0
+    """With ``stream``, the file that the person's latest event came from."""
+
+    @property
+    def is_suspended_externally(self) -> bool:
+        """Whether the account was suspended in the LMS before it was linked to the person."""
+        return self.matched == "linked" and self.closed_on is None and self.seen is not None and self.seen.suspended
+
+
+@dataclass(frozen=True, slots=True)
+class AccountResult:
+    """The result of processing one account. A value of None leaves its column unchanged.
+
+    ``account``: its new state. ``done``: no further step follows. ``refused``: the LMS's code. ``not_before``: set if
+    the outcome is unknown. ``look_on``: the business day to check again. ``released``: the guard must not hold its
+    suspension. ``warnings``: space-separated codes of substituted values.
+    """
+
+    person_id: str
+    revision: int
+    account: Account | None = None
+    refused: str = ""
+    done: bool = True
+    closed_on: date | None = None
+    matched: str | None = None
+    not_before: datetime | None = None
+    look_on: date | None = None
+    directory_name: str | None = None
+    released: bool = False
+    warnings: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class WorkQuery:
+    """Parameters for finding a trust's pending work. ``jobs``: job assignments are sent to its LMS.
+
+    ``held``: at today's last check the guard held its suspensions, so no more would be sent.
+    """
+
+    jobs: bool
+    held: bool = False
+
+
+async def find_trusts_with_work(connection: AsyncConnection, queries: Mapping[str, WorkQuery], day: date, now: datetime) -> set[str]:
+    """Return the trusts whose LMS may have pending work."""
+    params = {"jobs": [query.jobs for query in queries.values()], "held": [query.held for query in queries.values()]}
+    return set(await connection.scalars(_TRUSTS, {"vpds": list(queries), "day": day, "now": now} | params))
+
+
+async def load_pending_accounts(
+    connection: AsyncConnection, vpd: str, day: date, now: datetime, rows: int, *, suspensions_held: bool
+) -> list[AccountRow]:
+    """Return accounts that may be out of date, excluding suspensions while the guard holds them."""
+    pending_rows = await connection.execute(_DIRTY, {"vpd": vpd, "day": day, "now": now, "rows": rows, "held": suspensions_held})
+    return [
+        AccountRow(
+            row.person_id,
+            row.revision,
+            msgspec.convert(row.person, Person),
+            msgspec.convert(row.seen, Account) if row.seen else None,
+            row.matched,
+            row.directory_name,
+            row.closes_on,
+            row.closed_on,
+            row.refused,
+            row.stream,
+            row.file_no,
+        )
+        for row in pending_rows
+    ]
+
+
+async def load_last_accepted(connection: AsyncConnection, vpd: str, idnumber: str) -> Account | None:
+    """Return the account with an idnumber as the LMS last accepted it."""
+    seen = await connection.scalar(_SEEN, {"vpd": vpd, "person_id": idnumber.removeprefix(f"{vpd}-")})
+    return msgspec.convert(seen, Account) if seen else None
+
+
+async def save_results(connection: AsyncConnection, vpd: str, results: Sequence[AccountResult]) -> None:
+    """Store the results of processing accounts."""
+    if not results:
+        return
+    ordered = sorted(results, key=lambda result: result.person_id)
+    await connection.execute(
+        _SAVE_RESULTS,
+        {
+            "vpd": vpd,
+            "person_id": [result.person_id for result in ordered],
+            "revision": [result.revision for result in ordered],
+            "seen": [msgspec.json.encode(result.account).decode() if result.account else None for result in ordered],
+            "refused": [result.refused for result in ordered],
+            "done": [result.done for result in ordered],
+            "closed_on": [result.closed_on for result in ordered],
+            "matched": [result.matched for result in ordered],
+            "not_before": [result.not_before for result in ordered],
+            "look_on": [result.look_on for result in ordered],
+            "directory_name": [result.directory_name for result in ordered],
+            "warnings": [result.warnings for result in ordered],
+            "released": [result.released for result in ordered],
+        },
+    )
+
+
+async def schedule_search(connection: AsyncConnection, vpd: str, day: date, owners: Sequence[str]) -> None:
+    """Schedule a search, from business ``day``, for accounts that the LMS did not find.
+
+    Their idnumbers may have been changed, or an import may not have created them yet.
+    """
+    if owners:
+        await connection.execute(_SCHEDULE_SEARCH, {"vpd": vpd, "day": day, "owners": sorted(set(owners))})
+
+
+_SCHEDULE_SEARCH: Final = text(
+    "UPDATE outbound.accounts SET look_on = LEAST(look_on, :day), refused = 'unknown-account' "
+    "WHERE vpd = :vpd AND person_id = ANY(CAST(:owners AS text[])) AND seen IS NOT NULL AND refused = '' "
+    "AND matched <> 'asked'"
+)
+
+_SEEN: Final = text("SELECT seen FROM outbound.accounts WHERE vpd = :vpd AND person_id = :person_id")
+
+_IS_READY: Final = f"(a.not_before IS NULL OR a.not_before <= :now) AND {ACCOUNT_BARRIER}"
+
+_DIRTY: Final = text(
+    "SELECT a.person_id, a.revision, a.person, a.seen, a.matched, a.directory_name, a.closes_on, a.closed_on, "
+    "a.refused, a.stream, a.file_no "
+    "FROM outbound.accounts a "
+    f"WHERE a.vpd = :vpd AND (a.dirty OR a.look_on <= :day) AND {_IS_READY} "
+    f"AND NOT (CAST(:held AS boolean) AND COALESCE({UNRELEASED_SUSPENSION.format(row='a')}, false)) "
+    "ORDER BY a.person_id LIMIT :rows"
+)
+
+_NOT_HELD: Final = f"NOT (t.held AND COALESCE({UNRELEASED_SUSPENSION.format(row='a')}, false))"
+
+_NEWEST_BARRIER: Final = "(SELECT COALESCE(max(g.upto), 0) FROM outbound.gates g WHERE g.vpd = t.vpd)"
+
+_TRUSTS: Final = text(f"""
+SELECT t.vpd
+FROM unnest(CAST(:vpds AS text[]), CAST(:jobs AS boolean[]), CAST(:held AS boolean[])) AS t(vpd, jobs, held) WHERE
+COALESCE((SELECT min(a.file_no) FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.dirty) <= {_NEWEST_BARRIER}, false)
+    AND (SELECT true FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.dirty AND {_IS_READY}
+        AND {_NOT_HELD} ORDER BY a.file_no LIMIT 1)
+OR (SELECT true FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.look_on <= :day AND {_IS_READY}
+        AND {_NOT_HELD} LIMIT 1)
+OR t.jobs AND (SELECT true FROM outbound.accounts a
+    WHERE a.vpd = t.vpd AND a.jobs_dirty AND a.seen IS NOT NULL AND {ACCOUNT_BARRIER} ORDER BY a.file_no LIMIT 1)
+OR t.jobs AND (SELECT true FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.dirty AND {FILE_BARRIER.format(row="h")} LIMIT 1)
+OR (SELECT true FROM outbound.matches m WHERE m.vpd = t.vpd AND m.state = 'returning' LIMIT 1)
+OR COALESCE((SELECT min(d.file_no) FROM outbound.deliveries d
+        WHERE d.vpd = t.vpd AND d.state IN ('wanted', 'withdrawing')) <= {_NEWEST_BARRIER}, false)
+    AND (SELECT true FROM outbound.deliveries d JOIN outbound.accounts a USING (vpd, person_id)
+        WHERE d.vpd = t.vpd AND d.state IN ('wanted', 'withdrawing') AND d.content <> '{{}}'
+        AND COALESCE(d.content->>'achieved_on', '') <= to_char(CAST(:day AS date), 'YYYY-MM-DD')
+        AND (a.seen IS NOT NULL OR a.person->>'same_as' <> '') AND {FILE_BARRIER.format(row="d")} ORDER BY d.file_no LIMIT 1)
+""")
+"""Runs after every batch of events, so it must be cheap.
+
+While a file is arriving, all its rows are dirty and blocked. An index finds the oldest, and if that is blocked the rest
+are not read. EXISTS is avoided because, on a table that has just grown from empty, the planner would scan all trusts'
+rows.
+"""
+
+_SAVE_RESULTS: Final = text("""
+UPDATE outbound.accounts a SET seen = COALESCE(CAST(t.seen AS jsonb), a.seen),
+    refused = CASE WHEN a.revision = t.revision THEN t.refused ELSE a.refused END,
+    dirty = a.dirty AND NOT (a.revision = t.revision AND t.done),
+    closed_on = COALESCE(t.closed_on, a.closed_on), matched = COALESCE(t.matched, a.matched),
+    warnings = COALESCE(t.warnings, a.warnings),
+    not_before = t.not_before, directory_name = COALESCE(t.directory_name, a.directory_name),
+    look_on = CASE WHEN a.revision = t.revision AND t.done THEN t.look_on ELSE a.look_on END,
+    released = a.released OR a.revision = t.revision AND t.released, jobs_dirty = a.jobs_dirty OR t.seen IS NOT NULL
+        AND a.seen->>'suspended' IS DISTINCT FROM CAST(t.seen AS jsonb)->>'suspended'
+FROM unnest(CAST(:person_id AS text[]), CAST(:revision AS bigint[]), CAST(:seen AS text[]), CAST(:refused AS text[]),
+    CAST(:done AS boolean[]), CAST(:closed_on AS date[]), CAST(:matched AS text[]),
+    CAST(:not_before AS timestamptz[]), CAST(:look_on AS date[]), CAST(:directory_name AS text[]),
+    CAST(:released AS boolean[]), CAST(:warnings AS text[]))
+    AS t(person_id, revision, seen, refused, done, closed_on, matched, not_before, look_on, directory_name, released,
+        warnings)
+WHERE a.vpd = :vpd AND a.person_id = t.person_id
+""")

@@ -1,0 +1,72 @@
+"""Rechecks every account when a trust's account policy changes.
+
+Accounts are normally checked only after a person event or on a scheduled date, and a changed ``bridge.yaml`` causes
+neither. So a fingerprint of the settings is stored and compared at every start.
+"""
+
+import hashlib
+from typing import Final
+
+import msgspec
+from sqlalchemy import select, text
+from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
+
+from services.outbound.schema import ACCOUNTS, POLICIES
+from services.outbound.desired_state import suspension_date
+from shared.config import TrustConfig
+from shared.config.accounts import AccountPolicy
+from shared.events import Person
+
+_PAGE_SIZE: Final = 5_000
+
+
+async def apply_changes(engine: AsyncEngine, trust: TrustConfig) -> bool:
+    """Requeue all of a trust's accounts if its policy has changed, and return whether it has."""
+    fingerprint = _fingerprint(trust)
+    async with engine.begin() as connection:
+        stored = await connection.scalar(select(POLICIES.c.fingerprint).where(POLICIES.c.vpd == trust.vpd))
+        if stored == fingerprint:
+            return False
+        cursor: str | None = ""
+        while cursor is not None:
+            cursor = await _requeue_page(connection, trust, cursor)
+        row = insert(POLICIES).values(vpd=trust.vpd, fingerprint=fingerprint)
+        await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_={"fingerprint": fingerprint}))
+    return True
+
+
+def _fingerprint(trust: TrustConfig) -> str:
+    settings = (trust.accounts.model_dump_json(), trust.lms.driver, trust.lms.routes.model_dump_json(), trust.lms.url)
+    return hashlib.sha256("\n".join(settings).encode()).hexdigest()
+
+
+async def _requeue_page(connection: AsyncConnection, trust: TrustConfig, after: str) -> str | None:
+    """Requeue a page of accounts in key order. Return the last key, or None when there are no more."""
+    query = (
+        select(ACCOUNTS.c.person_id, ACCOUNTS.c.person)
+        .where(ACCOUNTS.c.vpd == trust.vpd, ACCOUNTS.c.person_id > after)
+        .order_by(ACCOUNTS.c.person_id)
+        .limit(_PAGE_SIZE)
+        .with_for_update()
+    )
+    rows = (await connection.execute(query)).all()
+    if not rows:
+        return None
+    days = [_suspension_day(row.person, trust.accounts) for row in rows]
+    values = {"vpd": trust.vpd, "person_id": [row.person_id for row in rows], "closes_on": days}
+    await connection.execute(_REQUEUE, values)
+    return str(rows[-1].person_id)
+
+
+def _suspension_day(person: dict[str, object], policy: AccountPolicy) -> object:
+    return suspension_date(msgspec.convert(person, Person), policy)
+
+
+_REQUEUE: Final = text(
+    "UPDATE outbound.accounts a SET closes_on = t.closes_on, look_on = t.closes_on, dirty = true, jobs_dirty = true, "
+    "refused = '', released = a.released AND t.closes_on IS NOT NULL, directory_name = '', "
+    "matched = CASE WHEN a.matched = 'asked' THEN '' ELSE a.matched END "
+    "FROM unnest(CAST(:person_id AS text[]), CAST(:closes_on AS date[])) AS t(person_id, closes_on) "
+    "WHERE a.vpd = :vpd AND a.person_id = t.person_id"
+)

@@ -1,0 +1,38 @@
+"""The nightly task of ``outbound``: write each trust's completion file at its cut-off."""
+
+import asyncio
+from collections.abc import Mapping
+from typing import Final
+
+from services.outbound.towards_esr.completions import CompletionFileService
+from services.outbound.towards_esr.file_builder import COMPLETION_FILE_KIND
+from shared.config import TrustConfig
+from shared.esr.profile import Profile
+from shared.nights.tasks import ScheduledTask, StepRun
+from shared.nights.schedule import Step
+
+POLL_INTERVAL_SECONDS: Final = 1.0
+"""Time between retries while another process is writing the trust's file."""
+
+
+def completion_file_step(trust: TrustConfig, profile: Profile) -> Step | None:
+    """Return the schedule of the completion file, or None if the trust's profile has no such file."""
+    return Step("completion-file", trust.completions.cut_off) if COMPLETION_FILE_KIND in profile.kinds else None
+
+
+def build_completion_task(completions: CompletionFileService, profiles: Mapping[str, Profile]) -> ScheduledTask:
+    """Return the task that sends pending completions once per cut-off. A manual run also sends newer ones."""
+
+    async def run(night: StepRun) -> dict[str, int]:
+        day = int(night.day.strftime("%Y%m%d"))
+        written = await completions.write(night.vpd, once_on=day)
+        # an on-demand write is running; if it never ends, this task is reported late
+        while not await completions.is_cut_off_done(night.vpd, day):
+            await asyncio.sleep(POLL_INTERVAL_SECONDS)
+            written += await completions.write(night.vpd, once_on=day)
+        if night.is_manual:
+            written += await completions.write(night.vpd)
+        await completions.deliver(night.vpd)
+        return {"completions": written}
+
+    return ScheduledTask(lambda trust: completion_file_step(trust, profiles[trust.vpd]), run)

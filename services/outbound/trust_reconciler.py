@@ -1,0 +1,215 @@
+"""Brings one trust's LMS to its desired state, or sets the backoff after a failure."""
+
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass
+from datetime import date
+from time import monotonic
+from typing import Final
+
+import structlog
+
+from services.outbound.accounts import policy_change
+from services.outbound.accounts.directory import Directory
+from services.outbound.accounts.pending import WorkQuery
+from services.outbound.accounts.missing import check_for_missing
+from services.outbound.accounts.sync import AccountSync
+from services.outbound.jobs.sync import JobSync
+from services.outbound.learning.sync import TrainingSync
+from services.outbound.lms import refusals
+from services.outbound.lms.circuit import Circuit
+from services.outbound.lms.credentials import CredentialFingerprint, verify_credentials, hash_credentials
+from services.outbound.lms.deferred_results import DeferredResultHandler
+from services.outbound.lms.drivers import LmsDrivers
+from services.outbound.lms.connection_state import LmsConnectionState
+from shared.config import TrustConfig
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import ConfigurationError, LmsBusyError, LmsMisconfiguredError, TransientError
+from shared.lms.writer_port import Finding
+from shared.transient_errors import get_error_code, is_database_error, is_transient, safe_log_message
+
+RESULTS_POLL_INTERVAL_SECONDS: Final = 60.0
+"""Time between polls of an LMS that reports results later."""
+
+IDLE_INTERVAL_SECONDS: Final = 3600.0
+"""Time between checks of a trust with no pending work. Each check makes about a dozen queries."""
+
+log = structlog.get_logger(__name__)
+
+
+@dataclass(slots=True)
+class LmsSession:
+    """The drivers and sync passes for one LMS, built with ``credentials``. The drivers cache the site's state."""
+
+    site: LmsDrivers
+    accounts: AccountSync
+    parts: Sequence[Callable[[], Awaitable[int]]]
+    training: TrainingSync | None
+    deferred_results: DeferredResultHandler
+    credentials: bytes
+    policy_applied: bool = False
+    """Whether the trust's current account policy has been applied."""
+    checked: bool = False
+    """Whether the site's set-up was checked and nothing has failed since."""
+    idle_until: float = 0.0
+    """When to check for work although none is due. Zero, meaning at once, until a check finds none."""
+
+
+class TrustReconciler:
+    """Reconciles what one trust's LMS should hold with what it last accepted.
+
+    ``make_site`` and ``make_directory`` read secrets, and raise ConfigurationError if they cannot.
+    """
+
+    def __init__(
+        self,
+        work: UnitOfWorkFactory,
+        trust: TrustConfig,
+        make_site: Callable[[], Awaitable[LmsDrivers]],
+        make_directory: Callable[[], Directory | None] = lambda: None,
+    ) -> None:
+        self.trust = trust
+        self._work = work
+        self._make_site = make_site
+        self._make_directory = make_directory
+        self._credentials = CredentialFingerprint(trust)
+        self._session: LmsSession | None = None
+
+    @property
+    def syncs_jobs(self) -> bool:
+        """Whether job assignments are sent to the LMS."""
+        return self.trust.lms.jobs_driver is not None and bool(self.trust.accounts.hierarchies)
+
+    def work_query(self, today: date) -> WorkQuery:
+        """Return the parameters that determine whether the trust has pending work."""
+        return WorkQuery(self.syncs_jobs, held=self._session is not None and self._session.accounts.held_on == today)
+
+    def is_poll_due(self, state: LmsConnectionState, today: date) -> bool:
+        """Whether to poll an LMS with no pending work: unchecked, checked long ago, or import results expected."""
+        session, now_monotonic = self._session, monotonic()
+        return (
+            session is None
+            or not session.checked
+            or now_monotonic >= session.idle_until
+            or state.checked_on != today
+            or (session.deferred_results.is_supported and now_monotonic >= state.next_results_poll)
+        )
+
+    async def can_attempt(self, state: LmsConnectionState) -> bool:
+        """Whether the LMS may be tried: its backoff has ended, or the credentials have changed since it began."""
+        return state.circuit.allows_calls(monotonic()) or not await verify_credentials(await self._credentials.read(), state.credentials_hash)
+
+    async def run(self, state: LmsConnectionState, holder_id: str, *, due: bool) -> int:
+        """Run one sync pass, update ``state``, and return the number of operations.
+
+        ``holder_id`` identifies this process, which holds the lease. ``due`` is whether work is known to be pending.
+        Raises failures that are not the LMS's.
+        """
+        credentials = await self._credentials.read()
+        if self._session and (state.lease_holder != holder_id or self._session.credentials != credentials):
+            await self.close_session()  # another process has held the lease, or the credentials changed, so caches may be stale
+        state.lease_holder = holder_id
+        if not state.circuit.allows_calls(monotonic()):
+            if await verify_credentials(credentials, state.credentials_hash):
+                return 0
+            state.circuit = Circuit()
+        try:
+            return await self._sync(state, credentials, due=due)
+        except Exception as error:
+            circuit = self._backoff_for(state, error)
+            if circuit is None:
+                raise  # do not back off from the LMS when our own database has failed
+            state.circuit = circuit
+            if self._session is not None:
+                self._session.checked = self._session.checked and isinstance(error, LmsBusyError)
+            if not await verify_credentials(credentials, state.credentials_hash):
+                state.credentials_hash = await hash_credentials(credentials)
+            reason = safe_log_message(error) or type(error).__name__
+            log.warning("the LMS waits", vpd=self.trust.vpd, code=state.circuit.code, error=reason)
+        finally:
+            if self._session is not None and self._session.site.transport is not None:
+                state.calls_until = monotonic() + self._session.site.transport.backlog_seconds
+        return 0
+
+    async def close_session(self) -> None:
+        """Discard the cached site state and close its connections."""
+        session, self._session = self._session, None
+        if session is not None:
+            await session.site.close()
+
+    def _backoff_for(self, state: LmsConnectionState, error: Exception) -> Circuit | None:
+        """Return the circuit state to use after an error, or None if the error is not the LMS's."""
+        if isinstance(error, LmsBusyError):
+            return state.circuit.after_throttling(monotonic(), error.code, error.retry_after_seconds)
+        if isinstance(error, LmsMisconfiguredError | ConfigurationError):
+            code = error.finding if isinstance(error, LmsMisconfiguredError) else "configuration"
+            if all(finding.code != code for finding in state.findings):
+                state.findings = (Finding(code, error.sentence),)
+            return state.circuit.after_misconfiguration(monotonic(), f"{error.code} {state.findings[0].code}")
+        if is_database_error(error) or not is_transient(error):
+            return None
+        if not isinstance(error, TransientError):
+            return state.circuit.after_failure(monotonic(), get_error_code(error))
+        if error.finding:
+            state.findings = (Finding(error.finding, error.sentence),)
+        return state.circuit.after_failure(monotonic(), f"{error.code} {error.finding}".strip(), error.retry_after_seconds)
+
+    async def _sync(self, state: LmsConnectionState, credentials: bytes, *, due: bool) -> int:
+        """Check the site, then do any pending work."""
+        if self._session is None:
+            self._session = await self._open_session(state, credentials)
+        session = self._session
+        await self._check_site(session, state)
+        done = await session.deferred_results.run()
+        state.next_results_poll = monotonic() + RESULTS_POLL_INTERVAL_SECONDS
+        if state.checked_on != (today := self._work.clock.today()):
+            done += await check_for_missing(self._work, self.trust.vpd, session.site.accounts)
+            async with self._work.engine.begin() as connection:
+                await refusals.retry_sample(connection, self.trust.vpd, session.site)
+            state.checked_on, session.idle_until = today, 0.0
+        if due or done or monotonic() >= session.idle_until:
+            session.idle_until = 0.0
+            done += await self._run_parts(session)
+            session.idle_until = 0.0 if done else monotonic() + IDLE_INTERVAL_SECONDS
+        state.circuit = state.circuit.after_success()
+        return done
+
+    async def _run_parts(self, session: LmsSession) -> int:
+        """Run each part in turn. One that must wait, such as for a file to be collected, does not block the rest."""
+        done = 0
+        busy: LmsBusyError | None = None
+        for part in session.parts:
+            try:
+                done += await part()
+            except LmsBusyError as error:
+                if error.retry_after_seconds is not None:  # this applies to the whole site
+                    raise
+                busy = error
+        if not done and session.training is not None:
+            done = await session.training.run()
+        if busy is not None and not done:
+            raise busy
+        return done
+
+    async def _open_session(self, state: LmsConnectionState, credentials: bytes) -> LmsSession:
+        """Create a new session. Raises ConfigurationError."""
+        directory, site = self._make_directory(), await self._make_site()
+        if site.transport is not None:
+            site.transport.inherit_backlog(None if state.calls_until is None else state.calls_until - monotonic())
+        accounts = AccountSync(self._work, self.trust, site.accounts, directory)
+        parts = [accounts.run]
+        if site.jobs is not None and self.syncs_jobs:
+            parts.insert(0, JobSync(self._work, self.trust, site.jobs).run)
+        learning = TrainingSync(self._work, self.trust, site.learning) if site.learning is not None else None
+        return LmsSession(site, accounts, parts, learning, DeferredResultHandler(self._work, self.trust.vpd, site.channels), credentials)
+
+    async def _check_site(self, session: LmsSession, state: LmsConnectionState) -> None:
+        """Have every driver check that the site would store what it is sent. Raises LmsMisconfiguredError."""
+        if not session.policy_applied:
+            await policy_change.apply_changes(self._work.engine, self.trust)
+            session.policy_applied = True
+        if session.checked:
+            return
+        state.findings = tuple([finding for channel in session.site.channels for finding in await channel.check()])
+        if state.findings:
+            raise LmsMisconfiguredError(state.findings[0].sentence, state.findings[0].code)
+        session.checked = True

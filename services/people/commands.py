@@ -1,0 +1,118 @@
+"""Operator commands for people: apply a restriction, and decide on duplicate records."""
+
+from typing import Any, Final, Literal
+
+from services.people import restriction_store
+from services.people import store
+from services.people.deriver import NO_CAUSE, PersonDeriver
+from services.people.duplicates import pairs
+from services.people.store import PersonKey
+from shared.config.people import PeopleSettings
+from shared.db.facts import FactStore
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.errors import DecisionError
+
+PairVerdict = Literal["same", "different", "undo"]
+
+_STATES: Final[dict[PairVerdict, pairs.PairState]] = {"same": "same", "different": "different", "undo": "open"}
+
+PEOPLE_PER_PAGE: Final = 1_000
+"""People whose facts are in memory at once during a preview."""
+
+
+class PeopleCommands:
+    """Carries out operator commands on people. Each change is audited with who made it and why."""
+
+    def __init__(self, work: UnitOfWorkFactory, deriver: PersonDeriver, facts: FactStore) -> None:
+        self._work = work
+        self._deriver = deriver
+        self._facts = facts
+
+    async def decide_duplicate(self, vpd: str, person_id: str, other_id: str, decision: PairVerdict, who: str, why: str) -> dict[str, Any]:
+        """Decide that two records are the same person or are not, or undo that. Raises DecisionError.
+
+        Both are re-derived at once. Nothing is merged: one becomes the primary record.
+        """
+        _require_reason(who, why)
+        if person_id == other_id:
+            raise DecisionError("name two person IDs")
+        key, at = pairs.pair_key(vpd, person_id, other_id), self._work.clock.now()
+        async with self._work.unit() as uow:
+            rules = await self._deriver.lock_rules(uow, [vpd])
+            both = {(vpd, person_id): NO_CAUSE, (vpd, other_id): NO_CAUSE}
+            await self._lock_existing(uow, both)
+            before = await pairs.load_duplicate_groups(uow.connection, both)
+            state = await pairs.save_decision(uow.connection, key, _STATES[decision], who, why, at)
+            if decision == "undo" and state not in ("same", "different"):
+                raise DecisionError("nothing was decided about these two")
+            details = {"before": state or "", "decision": decision}
+            await restriction_store.record_action(uow.connection, vpd, decision, f"{key[1]} {key[2]}", who, why, at, details)
+            group_members = {(vpd, member): NO_CAUSE for group in before.values() for member in group}
+            await self._deriver.update_people(uow, rules, both | group_members)
+        return {"person_id": key[1], "other_person_id": key[2], "state": _STATES[decision]}
+
+    async def show_restriction(self, vpd: str, limit: int) -> dict[str, Any]:
+        """Return the applied restriction, any pending one, and a preview of its effect.
+
+        The preview is for today, and lists up to ``limit`` person IDs for each change.
+        """
+        async with self._work.unit() as uow:
+            await self._deriver.lock_rules(uow, [vpd])
+            row = await restriction_store.get_applied(uow.connection, vpd)
+            history = await restriction_store.list_history(uow.connection, vpd, ["restrict"])
+        if row is None:
+            raise DecisionError("no restriction is applied to this trust")
+        configured = self._deriver.configured_settings(vpd)
+        is_pending = restriction_store.parse_settings(row.content) != configured
+        return {
+            "applied": {"content": row.content, "at": row.at.isoformat(), "who": row.who, "why": row.why},
+            "waiting": configured.model_dump(mode="json", exclude_defaults=True) if is_pending else None,
+            "effect": await self._preview_effect(vpd, configured, limit) if is_pending else {},
+            "history": history,
+        }
+
+    async def apply_restriction(self, vpd: str, who: str, why: str) -> dict[str, Any]:
+        """Apply the pending restriction and queue everyone. Raises DecisionError if none is pending."""
+        _require_reason(who, why)
+        configured, at = self._deriver.configured_settings(vpd), self._work.clock.now()
+        async with self._work.unit() as uow:
+            await self._deriver.apply_first(uow, vpd, configured)
+            applied = await restriction_store.lock_exclusive(uow.connection, vpd)
+            if applied == configured:
+                raise DecisionError("no changed restriction waits in bridge.yaml")
+            await restriction_store.replace_applied(uow.connection, vpd, configured, who, why, at)
+            content = configured.model_dump(mode="json", exclude_defaults=True)
+            await restriction_store.record_action(uow.connection, vpd, "restrict", "", who, why, at, content)
+            people = await store.enqueue_trust(uow.connection, vpd)
+        return {"applied": content, "people": people}
+
+    async def _lock_existing(self, uow: UnitOfWork, both: dict[PersonKey, Any]) -> None:
+        """Lock two people. Raises DecisionError unless both have appeared in a file."""
+        known = {row for row in both if await store.get_person(uow.connection, *row)}
+        if len(known) < len(both):
+            raise DecisionError("no file has brought both of these people")
+        await store.lock_people(uow.connection, both)
+
+    async def _preview_effect(self, vpd: str, configured: PeopleSettings, limit: int) -> dict[str, Any]:
+        rules = {vpd: self._deriver.build_rules(vpd, configured)}
+        day, after = self._work.clock.today(), ""
+        effect: dict[str, dict[str, Any]] = {}
+        while True:
+            async with self._work.unit() as uow:
+                states = await store.page_states(uow.connection, vpd, after, PEOPLE_PER_PAGE)
+                facts = await self._facts.load_live(uow.connection, states)
+                facts_by_person = {key: facts.get(key, []) for key in states}
+                derived = await self._deriver.derive_people(uow, rules, facts_by_person, day)
+            for key, result in derived.items():
+                if result.person.state != states[key]:
+                    change = effect.setdefault(f"{states[key]} to {result.person.state}", {"people": 0, "person_ids": []})
+                    change["people"] += 1
+                    change["person_ids"] += [key[1]] if len(change["person_ids"]) < limit else []
+            if len(states) < PEOPLE_PER_PAGE:
+                return effect
+            after = max(person_id for _, person_id in states)
+
+
+def _require_reason(who: str, why: str) -> None:
+    if not who.strip() or not why.strip():
+        raise DecisionError("say who decides, and why")

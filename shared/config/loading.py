@@ -1,0 +1,165 @@
+"""Loads ``bridge.yaml`` and its folder of trust files into each trust's settings and errors."""
+
+from collections import Counter
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any, Final
+
+from pydantic import ValidationError
+
+from shared.config.bridge import BridgeConfig, TrustConfig
+from shared.config.console import ConsoleSettings
+from shared.config.validation_errors import SettingsError, convert_validation_error, describe_duplicate_key
+from shared.config.yaml_file import UnreadableSettingsError, read_yaml_file
+from shared.errors import ConfigurationError
+from shared.saved.names import is_ignored_name
+from shared.saved.yaml_reader import LineMap, KeyPath, DuplicateKey
+
+TRUSTS: Final = "trusts"
+TRUSTS_FROM: Final = "trusts_from"
+
+
+@dataclass(frozen=True, slots=True)
+class TrustSection:
+    """One trust's section. ``trust`` has unresolved paths, and is None if the section is invalid."""
+
+    file: Path
+    place: KeyPath
+    lines: LineMap
+    vpd: str = ""
+    """Empty if the section does not identify its trust."""
+    trust: TrustConfig | None = None
+    faults: tuple[SettingsError, ...] = ()
+
+    def with_error(self, text: str, remedy: str = "", key: str = "") -> "TrustSection":
+        """Return the section with one more error, at a key such as ``lms.url``."""
+        key_path = (*self.place, *(key.split(".") if key else ()))
+        dotted_path = ".".join(map(str, key_path)) or "the file"
+        error = SettingsError(str(self.file), self.lines.line_of(key_path), dotted_path, text, remedy)
+        return replace(self, faults=(*self.faults, error))
+
+
+@dataclass(frozen=True, slots=True)
+class LoadedSettings:
+    """The content of all settings files. ``faults`` are the errors that belong to no trust."""
+
+    path: Path
+    sections: tuple[TrustSection, ...] = ()
+    console: ConsoleSettings | None = None
+    """With unresolved paths; None if it is invalid or the file cannot be read."""
+    faults: tuple[SettingsError, ...] = ()
+    folder: Path | None = None
+    """The folder of further trusts, if any."""
+
+    @property
+    def all_errors(self) -> tuple[SettingsError, ...]:
+        """The top-level errors and those of every trust."""
+        return (*self.faults, *(error for section in self.sections for error in section.faults))
+
+
+def read_settings(path: Path) -> LoadedSettings:
+    """Load all settings, validating each trust separately so that one trust's errors do not affect the others."""
+    try:
+        document = read_yaml_file(path)
+    except UnreadableSettingsError as error:
+        return LoadedSettings(path, faults=(error.fault,))
+    if duplicates := [describe_duplicate_key(duplicate, path) for duplicate in document.duplicates if not _is_within_trust(duplicate)]:
+        return LoadedSettings(path, faults=tuple(duplicates))  # a duplicate key may hide a trust
+    data, lines = document.data, document.lines()
+    if not isinstance(data, dict):
+        return LoadedSettings(path, faults=tuple(_validate_top_level(path, data, lines)))
+    trust_list = data.get(TRUSTS)
+    folder_name = data.get(TRUSTS_FROM)
+    folder = path.parent / folder_name if isinstance(folder_name, str) and folder_name else None
+    sections, errors = _load_folder(path, folder) if folder else ([], [])
+    if isinstance(trust_list, list):
+        inline = [_parse_section(path, (TRUSTS, number), entry, lines) for number, entry in enumerate(trust_list)]
+        sections = [_add_duplicate_errors(section, document.duplicates) for section in inline] + sections
+    # Validate the rest of the file. The list of trusts is included only if it is not a valid list.
+    rest = data | ({TRUSTS: []} if isinstance(trust_list, list) or (trust_list is None and folder) else {})
+    errors += _validate_top_level(path, rest, lines)
+    if not sections and not errors:
+        errors.append(SettingsError(str(path), lines.line_of((TRUSTS,)), TRUSTS, "there is no trust", "Add one, with its 'vpd'."))
+    return LoadedSettings(path, _reject_duplicate_trusts(sections), _parse_console(data.get("console")), tuple(errors), folder)
+
+
+def load_config(path: Path) -> BridgeConfig:
+    """Load ``bridge.yaml``. Raises ConfigurationError naming the file, the key and the problem."""
+    reading = read_settings(path)
+    if reading.all_errors:
+        raise ConfigurationError(format_errors(path, reading.all_errors))
+    trusts = [section.trust.beside(path.parent) for section in reading.sections if section.trust]
+    console = reading.console or ConsoleSettings()
+    return BridgeConfig(trusts=tuple(trusts), console=console.resolve_paths(path.parent))
+
+
+def _validate_top_level(path: Path, data: Any, lines: LineMap) -> list[SettingsError]:  # noqa: ANN401 - any YAML
+    try:
+        BridgeConfig.model_validate(data)
+    except ValidationError as error:
+        return list(convert_validation_error(error, BridgeConfig, path, lines))
+    return []
+
+
+def _parse_console(data: Any) -> ConsoleSettings | None:  # noqa: ANN401 - any YAML
+    try:
+        return ConsoleSettings() if data is None else ConsoleSettings.model_validate(data)
+    except ValidationError:
+        return None  # validating the whole file has already reported why
+
+
+def _load_folder(path: Path, folder: Path) -> tuple[list[TrustSection], list[SettingsError]]:
+    try:
+        files = sorted(entry for entry in folder.iterdir() if entry.suffix in (".yaml", ".yml"))
+    except OSError as error:
+        return [], [SettingsError(str(path), 0, TRUSTS_FROM, f"{folder} cannot be read: {error.strerror}")]
+    return [_load_trust_file(file) for file in files if not is_ignored_name(file.name)], []
+
+
+def _load_trust_file(file: Path) -> TrustSection:
+    try:
+        document = read_yaml_file(file)
+    except UnreadableSettingsError as error:
+        return TrustSection(file, (), LineMap(), faults=(error.fault,))
+    return _add_duplicate_errors(_parse_section(file, (), document.data, document.lines()), document.duplicates)
+
+
+def _parse_section(file: Path, place: KeyPath, data: Any, lines: LineMap) -> TrustSection:  # noqa: ANN401 - the same
+    raw_vpd = data.get("vpd") if isinstance(data, dict) else None
+    vpd = raw_vpd if isinstance(raw_vpd, str) else ""
+    try:
+        return TrustSection(file, place, lines, vpd, TrustConfig.model_validate(data))
+    except ValidationError as error:
+        return TrustSection(file, place, lines, vpd, faults=convert_validation_error(error, TrustConfig, file, lines, place))
+
+
+def _is_within_trust(repeated: DuplicateKey) -> bool:
+    """Whether a duplicate key in ``bridge.yaml`` is inside one trust's section."""
+    return repeated.place[0] == TRUSTS and len(repeated.place) > 2
+
+
+def _add_duplicate_errors(section: TrustSection, repeated: tuple[DuplicateKey, ...]) -> TrustSection:
+    """Return a section with an error for each of its duplicate keys."""
+    depth = len(section.place)
+    own = [duplicate for duplicate in repeated if duplicate.place[:depth] == section.place]
+    if any(len(duplicate.place) == depth + 1 for duplicate in own):
+        section = replace(section, vpd="", trust=None)  # a missing dash may have merged two trusts
+    return replace(section, faults=(*section.faults, *(describe_duplicate_key(duplicate, section.file) for duplicate in own)))
+
+
+def _reject_duplicate_trusts(sections: list[TrustSection]) -> tuple[TrustSection, ...]:
+    times = Counter(section.vpd for section in sections if section.vpd)
+    return tuple(
+        section.with_error(f"trust {section.vpd} stands more than once", "Keep one of them.", "vpd")
+        if times[section.vpd] > 1
+        else section
+        for section in sections
+    )
+
+
+def format_errors(path: Path, errors: tuple[SettingsError, ...]) -> str:
+    """Return all errors as one message that starts with the file name."""
+    if len(errors) == 1 and errors[0].place == "the file" and errors[0].text.startswith(("cannot", "is not")):
+        return f"{errors[0].file} {errors[0].text}"
+    details = [f"{'' if error.file == str(path) else f'{error.file}: '}{error.place}: {error.text}" for error in errors]
+    return f"{path}: {'; '.join(dict.fromkeys(details))}"

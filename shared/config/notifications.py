@@ -1,0 +1,107 @@
+"""Notification settings in ``bridge.yaml``: ``notify`` of a trust or of the console, and ``console.mail``."""
+
+import hashlib
+import os
+from pathlib import Path
+from typing import Annotated, Literal, Self
+
+from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
+
+from shared.attention.issues import URGENT_KINDS, IssueKind
+
+TimeOfDay = Annotated[str, StringConstraints(pattern=r"^([01][0-9]|2[0-3]):[0-5][0-9]$")]
+
+EmailAddress = Annotated[str, StringConstraints(pattern=r"^[^@\s<>,;]+@[^@\s<>,;]+$")]
+
+
+class _Section(BaseModel):
+    model_config = ConfigDict(extra="forbid", frozen=True, serialize_by_alias=True)
+
+
+class QuietHours(_Section):
+    """Hours without notifications. Alerts are sent afterwards if they still apply."""
+
+    since: TimeOfDay = Field(alias="from")
+    until: TimeOfDay
+
+    def contains(self, time: str) -> bool:
+        """Whether a time of day (``HH:MM``) is within the hours, which may span midnight."""
+        if self.since <= self.until:
+            return self.since <= time < self.until
+        return time >= self.since or time < self.until
+
+
+class NotificationChannel(_Section):
+    """One destination for notifications: e-mail recipients, a chat channel such as Teams or Slack, or a webhook."""
+
+    mail: tuple[EmailAddress, ...] = ()
+    address_file: Path | None = None
+    """A file containing an Apprise URL. The URL is a secret, because anyone who has it can post there."""
+    webhook: Annotated[str, StringConstraints(pattern=r"^https?://[^\s@]+$")] | None = None
+    secret_file: Path | None = None
+    """A file containing the secret that signs the webhook's messages."""
+    alerts: tuple[IssueKind, ...] = URGENT_KINDS
+    summary: TimeOfDay | Literal[""] = "07:30"
+    quiet: QuietHours | None = None
+
+    @model_validator(mode="after")
+    def _check_single_destination(self) -> Self:
+        if sum(map(bool, (self.mail, self.address_file, self.webhook))) != 1:
+            raise ValueError("a place has one of 'mail', 'address_file' and 'webhook'")
+        if (self.webhook is None) != (self.secret_file is None):
+            raise ValueError("'webhook' and 'secret_file' go together: the receiver checks who writes")
+        return self
+
+    @property
+    def key(self) -> str:
+        """A stable identifier that prevents duplicate notifications, even if the settings are reordered."""
+        # A folder may be named by a relative path in one run and an absolute one in the next. Links stay unresolved:
+        # Kubernetes points them elsewhere whenever a Secret changes.
+        address_file = os.path.abspath(self.address_file) if self.address_file else ""  # noqa: PTH100
+        identity = "\n".join([*sorted(self.mail), address_file, self.webhook or ""])
+        return hashlib.sha256(identity.encode()).hexdigest()[:16]
+
+    def resolve_paths(self, folder: Path) -> Self:
+        """Return the settings with relative paths resolved against ``folder``."""
+        files = {name: folder / path for name in ("address_file", "secret_file") if (path := getattr(self, name))}
+        return self.model_copy(update=files)
+
+
+class MailOAuth(_Section):
+    """The OAuth2 client that logs in to the mail server: ``console.mail.oauth``."""
+
+    token_url: Annotated[str, StringConstraints(pattern=r"^(https://|http://(127\.0\.0\.1|localhost)[:/])[^\s@]+$")]
+    """The client secret is sent there, so plain HTTP is for this machine only."""
+    client_id: str = Field(min_length=1)
+    client_secret_file: Path
+    scope: str = Field(default="https://outlook.office365.com/.default", min_length=1)
+
+
+class MailServer(_Section):
+    """The mail server that sends the bridge's e-mails: ``console.mail``."""
+
+    host: str = Field(min_length=1)
+    port: int = Field(default=587, ge=1, le=65535)
+    security: Literal["starttls", "tls", "none"] = "starttls"
+    user: str = ""
+    """With ``oauth``, the mailbox to log in to; by default the sender's."""
+    password_file: Path | None = None
+    oauth: MailOAuth | None = None
+    sender: EmailAddress
+
+    @model_validator(mode="after")
+    def _check_login(self) -> Self:
+        if self.oauth and self.password_file:
+            raise ValueError("give 'password_file' or 'oauth', not both")
+        if not self.oauth and bool(self.user) != bool(self.password_file):
+            raise ValueError("'user' and 'password_file' go together")
+        if (self.user or self.oauth) and self.security == "none":
+            raise ValueError("a login needs 'security: starttls' or 'tls'")
+        return self
+
+    def resolve_paths(self, folder: Path) -> Self:
+        """Return the settings with relative paths resolved against ``folder``."""
+        if self.oauth:
+            oauth = self.oauth.model_copy(update={"client_secret_file": folder / self.oauth.client_secret_file})
+            return self.model_copy(update={"oauth": oauth})
+        return self.model_copy(update={"password_file": folder / self.password_file}) if self.password_file else self

@@ -1,0 +1,87 @@
+"""Errors in settings, with their location and remedy. They never include a value, which may be secret."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from difflib import get_close_matches
+from pathlib import Path
+from typing import Any, Final, get_args
+
+from pydantic import BaseModel, ValidationError
+from pydantic_core import ErrorDetails
+
+from shared.saved.yaml_reader import LineMap, KeyPath, DuplicateKey
+
+
+@dataclass(frozen=True, slots=True)
+class SettingsError:
+    """One error in the settings."""
+
+    file: str
+    line: int
+    """0 for the file as a whole."""
+    place: str
+    """The key path, such as ``trusts.0.lms.url``."""
+    text: str
+    remedy: str = ""
+
+    def __str__(self) -> str:
+        """Format the error as a compiler does, so that editors can find the line."""
+        where = f"{self.file}:{self.line}" if self.line else self.file
+        return f"{where}: {self.place}: {self.text}{f'. {self.remedy}' if self.remedy else ''}"
+
+
+_MESSAGES: Final = {"missing": "is missing", "extra_forbidden": "is no setting"}
+"""Replacements for pydantic's messages."""
+
+_REMEDIES: Final = {
+    "missing": "Add it.",
+    "string_pattern_mismatch": "Write it in the form that docs/cli.md shows.",
+    "dict_type": "Write keys and values below it, each 'key: value'.",
+    "model_type": "Write keys and values below it, each 'key: value'.",
+    "tuple_type": "Write a list below it, each line beginning with '- '.",
+}
+"""Remedies by pydantic's error type. Its other messages already say what is expected."""
+
+
+def convert_validation_error(
+    error: ValidationError, model: type[BaseModel], file: Path, lines: LineMap, prefix: KeyPath = ()
+) -> tuple[SettingsError, ...]:
+    """Convert pydantic's errors. ``prefix`` is the key path of the validated section within the file."""
+    return tuple(
+        _convert_detail(detail, model, file, lines, prefix)
+        for detail in error.errors(include_input=False, include_url=False, include_context=False)
+    )
+
+
+def describe_duplicate_key(repeated: DuplicateKey, file: Path) -> SettingsError:
+    """Return the error for a duplicate key."""
+    return SettingsError(str(file), repeated.line, ".".join(map(str, repeated.place)), repeated.text, repeated.remedy)
+
+
+def _convert_detail(detail: ErrorDetails, model: type[BaseModel], file: Path, lines: LineMap, prefix: KeyPath) -> SettingsError:
+    key_path = detail["loc"]
+    remedy = _REMEDIES.get(detail["type"], "")
+    if detail["type"] == "extra_forbidden":
+        suggestions = get_close_matches(str(key_path[-1]), _list_allowed_keys(model, key_path[:-1]), 1)
+        remedy = f"Did you mean '{suggestions[0]}'?" if suggestions else "Remove it."
+    full_path = (*prefix, *key_path)
+    dotted_path = ".".join(map(str, full_path)) or "the file"
+    text = _MESSAGES.get(detail["type"]) or detail["msg"].removeprefix("Value error, ")
+    return SettingsError(str(file), lines.line_of(full_path), dotted_path, text, remedy)
+
+
+def _list_allowed_keys(model: type[BaseModel], key_path: Sequence[int | str]) -> list[str]:
+    """Return the keys that a section may have."""
+    section: type[BaseModel] | None = model
+    for key in key_path:
+        if isinstance(key, str) and section is not None:
+            field = next((info for name, info in section.model_fields.items() if key in (name, info.alias)), None)
+            section = next(_iter_models(field.annotation), None) if field else None
+    return [info.alias or name for name, info in section.model_fields.items()] if section else []
+
+
+def _iter_models(annotation: Any) -> Iterator[type[BaseModel]]:  # noqa: ANN401 - any annotation of a field
+    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
+        yield annotation
+    for part in get_args(annotation):
+        yield from _iter_models(part)

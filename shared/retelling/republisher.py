@@ -1,0 +1,116 @@
+"""Republishes a trust's current state, page by page, after the broker has lost messages.
+
+Services publish only changes, and delete a message once the broker has confirmed it. If the broker is restored empty,
+those messages would never be published again. Every event carries full state and a revision, so receiving one twice is
+harmless.
+
+Each service leaves a marker on the broker. If the marker is gone, anything may be, and everything is republished.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final, Protocol
+
+import structlog
+from sqlalchemy import MetaData, delete, select, text, update
+from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from shared.config import TrustConfig
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.messaging.broker import Broker
+
+JOB: Final = "retelling"
+
+PAGE_SIZE: Final = 500
+"""Items republished in one transaction."""
+
+log = structlog.get_logger(__name__)
+
+
+class StatePublisher(Protocol):
+    """Publishes one page of one part of a trust's state, within a unit of work."""
+
+    async def __call__(self, uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
+        """Publish up to ``limit`` items after the cursor ``after``; return the next cursor, or empty at the end."""
+        ...
+
+
+class StateRepublisher:
+    """Republishes one service's state on request, or when the broker has lost its data."""
+
+    def __init__(
+        self,
+        work: UnitOfWorkFactory,
+        broker: Broker,
+        trusts: Sequence[TrustConfig],
+        publishers: Mapping[str, StatePublisher],
+        metadata: MetaData,
+    ) -> None:
+        """Take ``publishers`` by part of the service's state, and the table from the service's ``metadata``."""
+        self._work = work
+        self._broker = broker
+        self._vpds = tuple(trust.vpd for trust in trusts)
+        self._publishers = dict(publishers)
+        self._table = metadata.tables[f"{work.service}.retellings"]
+        self._marker = f"{work.service}.mark"
+        self._declared = 0
+        marked = f" OR EXISTS (SELECT FROM {work.service}.told WHERE marked IS NOT NULL)" if work.sequencer else ""
+        self._has_pending = text(f"SELECT EXISTS (SELECT FROM {self._table}){marked}")  # noqa: S608 - names of our own
+
+    async def request(self, vpd: str, who: str, why: str) -> list[dict[str, Any]]:
+        """Start republishing a trust's whole state; return the pending parts."""
+        async with self._work.engine.begin() as connection:
+            await self._add_requests(connection, [vpd], who, why)
+            return await self.list_pending(connection, vpd)
+
+    async def list_pending(self, connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
+        """Return the parts of a trust's state that are still to be republished, with who asked and why."""
+        table = self._table
+        rows = await connection.execute(select(table).where(table.c.vpd == vpd).order_by(table.c.part))
+        return [
+            {"part": row.part, "asked_at": row.asked_at.isoformat(), "who": row.who, "why": row.why} for row in rows
+        ]
+
+    async def run(self) -> int:
+        """Check the broker's marker, then republish one page; return 1 if there was one."""
+        if self._declared != self._broker.declared:
+            declared = self._broker.declared
+            await self._check_marker()
+            self._declared = declared
+        async with self._work.reading() as connection:
+            if not await connection.scalar(self._has_pending):
+                return 0
+        table = self._table
+        async with self._work.unit() as uow:
+            query = select(table).where(table.c.part.in_(self._publishers)).order_by(table.c.asked_at, table.c.vpd)
+            row = (await uow.connection.execute(query.limit(1).with_for_update(skip_locked=True))).first()
+            if row is None:
+                if self._work.sequencer:
+                    uow.republished_counts = await self._work.sequencer.finish_republish(uow.connection)
+                return 0
+            after = await self._publishers[row.part](uow, row.vpd, row.after, PAGE_SIZE)
+            condition = (table.c.vpd == row.vpd) & (table.c.part == row.part)
+            await uow.connection.execute(
+                update(table).where(condition).values(after=after) if after else delete(table).where(condition)
+            )
+        if not after:
+            log.info("told again", vpd=row.vpd, part=row.part)
+        return 1
+
+    async def _check_marker(self) -> None:
+        if await self._broker.knows(self._marker):
+            return
+        async with self._work.engine.begin() as connection:
+            await self._add_requests(connection, self._vpds, "esrbridge", "the broker has forgotten what it was told")
+        await self._broker.remember(self._marker)
+        log.warning("the broker does not know this service; everything is told again")
+
+    async def _add_requests(self, connection: AsyncConnection, vpds: Sequence[str], who: str, why: str) -> None:
+        values = {"after": "", "asked_at": self._work.clock.now(), "who": who, "why": why}
+        rows = [{"vpd": vpd, "part": part} | values for vpd in sorted(vpds) for part in self._publishers]
+        if rows:
+            row = insert(self._table)
+            changed = {name: row.excluded[name] for name in values}
+            await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "part"], set_=changed), rows)
+            if self._work.sequencer:
+                await self._work.sequencer.start_republish(connection, vpds)

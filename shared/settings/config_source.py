@@ -1,0 +1,181 @@
+"""Provides a process's active configuration and detects when it changes.
+
+The first process to see a file change stores it in the database, to become active a few seconds later. All processes
+poll more often than that, so they switch together even if their files lag. Consumers also check before each batch, so a
+message sent under a newer configuration is never handled under an older one.
+"""
+
+import asyncio
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from pathlib import Path
+from typing import Protocol
+
+import structlog
+from sqlalchemy.ext.asyncio import AsyncEngine
+
+from shared.config import BridgeConfig
+from shared.config.loading import read_settings
+from shared.errors import ConfigurationError
+from shared.settings import store
+from shared.settings.parts import Parts, build_config, split_config
+from shared.settings.syncing import ConfigSynchroniser
+from shared.settings.watching import FileSignatures, read_signatures, secret_files
+from shared.transient_errors import get_error_code, is_transient
+
+log = structlog.get_logger(__name__)
+
+
+class ConfigSource(Protocol):
+    """The source of a process's configuration."""
+
+    is_static: bool
+    """Whether the configuration never changes."""
+
+    config: BridgeConfig
+    faults: Mapping[str, Sequence[str]]
+    """Validation errors in the current files, by part: a trust's VPD, ``console`` or ``files``."""
+    removals: Mapping[str, datetime]
+    """When each trust was removed that has neither returned nor been purged."""
+
+    async def load(self) -> None:
+        """Load the active configuration. Raises ConfigurationError if there is none."""
+        ...
+
+    async def is_current(self) -> bool:
+        """Return whether ``config`` is still the active configuration."""
+        ...
+
+    async def wait_for_change(self) -> None:
+        """Wait until the configuration or a secret changes, and update ``config``."""
+        ...
+
+
+class StaticConfigSource:
+    """Settings that do not change."""
+
+    is_static = True
+
+    def __init__(self, config: BridgeConfig) -> None:
+        self.config = config
+        self.faults: Mapping[str, Sequence[str]] = {}
+        self.removals: Mapping[str, datetime] = {}
+
+    async def load(self) -> None:
+        """Do nothing: there is nothing to load."""
+
+    async def is_current(self) -> bool:
+        """Return True: the configuration never changes."""
+        return True
+
+    async def wait_for_change(self) -> None:
+        """Wait for ever."""
+        await asyncio.Event().wait()
+
+
+class FileConfigSource:
+    """Watches ``bridge.yaml`` and the files that it references."""
+
+    is_static = False
+
+    def __init__(self, path: Path, engine: AsyncEngine, poll_seconds: float) -> None:
+        """Create a source that polls every ``poll_seconds``."""
+        self.config = BridgeConfig()
+        self.faults: Mapping[str, Sequence[str]] = {}
+        self.removals: Mapping[str, datetime] = {}
+        self._path = path
+        self._engine = engine
+        self._autocommit_engine = engine.execution_options(isolation_level="AUTOCOMMIT")  # one round trip
+        self._poll_seconds = poll_seconds
+        self._synchroniser = ConfigSynchroniser(engine, poll_seconds)
+        self._revision = 0
+        self._files: frozenset[Path] = frozenset((path,))
+        self._loaded_signatures: FileSignatures = {}
+        self._polled_signatures: FileSignatures = {}
+        self._secret_files: frozenset[Path] = frozenset()
+        self._secret_signatures: FileSignatures = {}
+        self._poll_now = asyncio.Event()
+
+    async def load(self) -> None:
+        """Store the files' configuration, and load the active one."""
+        await self._synchroniser.store_parts(await asyncio.to_thread(self._read_files))
+        snapshot = await self._load_snapshot()
+        if not snapshot.revision:
+            raise ConfigurationError("; ".join(fault for faults in snapshot.faults.values() for fault in faults))
+        await self._activate(snapshot.revision)
+
+    async def is_current(self) -> bool:
+        """Check the database, and trigger an immediate reload if the configuration is outdated."""
+        async with self._autocommit_engine.connect() as connection:
+            current = await store.get_active_revision(connection) == self._revision
+        if not current:
+            self._poll_now.set()
+        return current
+
+    async def wait_for_change(self) -> None:
+        """Poll the files and the database until something changes."""
+        while True:
+            try:
+                snapshot = await self._poll()
+                if snapshot.revision != self._revision:
+                    await self._activate(snapshot.revision)
+                    return
+                if await self._have_secrets_changed():
+                    return
+            except Exception as error:
+                if not is_transient(error):
+                    raise
+                log.warning("settings wait", code=get_error_code(error))
+                await asyncio.sleep(self._poll_seconds)
+                continue
+            await self._sleep(min(self._poll_seconds, snapshot.next_due_seconds if snapshot.next_due_seconds is not None else self._poll_seconds))
+
+    async def _poll(self) -> store.ConfigSnapshot:
+        """Store file changes that have become stable, and return the configuration's state."""
+        signatures = await asyncio.to_thread(read_signatures, self._files)
+        if signatures == self._polled_signatures != self._loaded_signatures:
+            await self._synchroniser.store_parts(await asyncio.to_thread(self._read_files))
+        self._polled_signatures = signatures
+        snapshot = await self._load_snapshot()
+        await self._synchroniser.renew(snapshot)
+        return snapshot
+
+    async def _sleep(self, seconds: float) -> None:
+        try:
+            async with asyncio.timeout(max(seconds, 0.01)):
+                await self._poll_now.wait()
+        except TimeoutError:
+            return
+        self._poll_now.clear()
+
+    def _read_files(self) -> Parts:
+        """Read the files. Signatures are taken first, so the next poll detects any change made meanwhile."""
+        while True:
+            signatures = read_signatures(self._files)
+            parts = split_config(read_settings(self._path))
+            if parts.files == self._files:
+                self._loaded_signatures = self._polled_signatures = signatures
+                return parts
+            self._files = parts.files
+
+    async def _load_snapshot(self) -> store.ConfigSnapshot:
+        async with self._autocommit_engine.connect() as connection:
+            snapshot = await store.load_snapshot(connection)
+        self.faults, self.removals = snapshot.faults, snapshot.removals
+        return snapshot
+
+    async def _activate(self, revision: int) -> None:
+        async with self._engine.connect() as connection:
+            present, removed = await store.load_parts(connection, revision)
+        config = build_config(present, removed, self._path.parent)
+        self._secret_files = secret_files(config)
+        self._secret_signatures = await asyncio.to_thread(read_signatures, self._secret_files)
+        # Set last: until then, ``is_current`` reports the previous configuration as outdated.
+        self.config, self._revision = config, revision
+        log.info("settings taken up", version=revision, count=len(self.config.trusts))
+
+    async def _have_secrets_changed(self) -> bool:
+        signatures = await asyncio.to_thread(read_signatures, self._secret_files)
+        changed = signatures != self._secret_signatures
+        self._secret_signatures = signatures
+        return changed
