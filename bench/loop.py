@@ -9,7 +9,7 @@ from pathlib import Path
 from esrbridge.embedded import open_bridge
 from esrbridge.reports.report import collect_report
 from esrbridge.simulation import write_simulation
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import load_config
 
 PEOPLE = 2_000

@@ -29,7 +29,7 @@ from esrbridge.local import LocalRabbitMQ, postgres, rabbitmq
 from sandbox.esr.system import SandboxEsr
 from services.ingest import main as ingest
 from services.ingest.splitting import splitter
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import BridgeConfig, TrustConfig
 from shared.db.engine import TrustReader, make_engine
 from shared.db.migrate import migrate
@@ -41,7 +41,7 @@ from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import Topology
-from shared.service.component import Component, Context
+from shared.platform.service.component import Component, Context
 
 VPD = "901"
 PEOPLE = int(os.environ.get("ESRBRIDGE_BENCH_PEOPLE", "10000"))

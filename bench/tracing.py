@@ -15,9 +15,9 @@ from pathlib import Path
 
 from esrbridge.embedded import open_bridge
 from esrbridge.simulation import write_simulation
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import load_config
-from shared.tracing.tracer import TRACER
+from shared.messaging.tracing.tracer import TRACER
 
 PEOPLE, ROUNDS, SHARE = 1_000, 5, 0.01
 

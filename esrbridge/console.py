@@ -20,10 +20,10 @@ from esrbridge.commands.options import exit_on_error
 from esrbridge.embedded import Bridge
 from esrbridge.local_client import create_local_client
 from esrbridge.once import CONFIG, clock_at, with_bridge
-from services.console.notices.notifier import Notifier
+from services.console.notifications.notifier import Notifier
 from services.console.web.access.demo import ACCOUNTS, DemoAccounts
 from services.console.web.wiring import build_demo_pages
-from shared.clock import Clock
+from shared.common.clock import Clock
 from shared.config import load_config
 from shared.config.loading import read_settings
 from shared.errors import ConfigurationError
@@ -75,7 +75,9 @@ async def serve_console(folder: Path, now: datetime | None, port: int, screen: C
         changed = (await with_bridge(folder, clock, work))["changed"]
 
 
-async def _watch_config(config: Path, known_signatures: FileSignatures, server: uvicorn.Server, screen: Console) -> None:
+async def _watch_config(
+    config: Path, known_signatures: FileSignatures, server: uvicorn.Server, screen: Console
+) -> None:
     """Stop the server once the configuration files have changed and are valid."""
     while True:
         await asyncio.sleep(1)

@@ -25,7 +25,7 @@ from sandbox.esr.system import SandboxEsr
 from sandbox.lms.site import SandboxLms
 from services.ingest.lms.certification_list import publish_json_if_changed
 from shared.accounting import GROUPS, WORDS
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.events import ListedCertification
 
 VPD: Final = "999"
@@ -143,7 +143,8 @@ def _print_summary(trust: dict[str, Any], screen: Console) -> None:
         screen.print(f"refused by ESR: {number} with {code}: {advice(code)}")
     for dead_letter in trust["dead_letter_list"]:
         screen.print(
-            f"record that failed: {dead_letter['file']} line {dead_letter['line']}: {dead_letter['code']}: {dead_letter['reason']}"
+            f"record that failed: {dead_letter['file']} line {dead_letter['line']}: {dead_letter['code']}: "
+            f"{dead_letter['reason']}"
         )
 
 

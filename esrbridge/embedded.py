@@ -30,8 +30,8 @@ from services.outbound.lms import connection_state
 from services.outbound.lms.drivers import DriverFactory, create_drivers
 from services.outbound.reconcile import JOB as RECONCILE
 from services.people import main as people
-from shared.backoff import compute_backoff
-from shared.clock import Clock
+from shared.common.backoff import compute_backoff
+from shared.common.clock import Clock
 from shared.config import BridgeConfig
 from shared.db.engine import TrustReader, make_engine
 from shared.db.migrate import login, migrate_at
@@ -41,8 +41,8 @@ from shared.errors import LmsUnavailableError
 from shared.messaging.memory import Chaos, MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
-from shared.service.component import Component, Context, BackgroundTask
-from shared.service.in_process import connect_in_process
+from shared.platform.service.component import BackgroundTask, Component, Context
+from shared.platform.service.in_process import connect_in_process
 
 __all__ = ["STATE", "Bridge", "OnProgress", "archive_of", "as_role", "open_bridge"]
 
@@ -86,7 +86,9 @@ class Bridge:
         watchers = [asyncio.create_task(self._report_progress(on_progress))] if on_progress else []
         try:
             on_demand = self.components["outbound"].on_demand if at_once else ()
-            while await self._run_pass(consumers) or await self._run_jobs(on_demand) or await self._resend_outstanding():
+            while (
+                await self._run_pass(consumers) or await self._run_jobs(on_demand) or await self._resend_outstanding()
+            ):
                 pass
             for part in self.components.values():
                 await part.work.outbox.delete_published()
@@ -153,7 +155,12 @@ class Bridge:
             while True:
                 done = await job.run()
                 total += done
-                if not done and job.name == RECONCILE and attempts < LMS_ATTEMPTS and _is_lms_unavailable(job.waiting().values()):
+                if (
+                    not done
+                    and job.name == RECONCILE
+                    and attempts < LMS_ATTEMPTS
+                    and _is_lms_unavailable(job.waiting().values())
+                ):
                     attempts += 1
                     await asyncio.sleep(compute_backoff(attempts, LMS_PAUSE, LMS_MAX_PAUSE_SECONDS))
                 elif not done or job.name == "split":

@@ -8,10 +8,10 @@ from datetime import datetime
 from pathlib import Path
 from typing import Final
 
-from shared.clock import Clock, FixedClock, SystemClock
+from shared.common.clock import Clock, FixedClock, SystemClock
+from shared.common.structured_logging import configure_logging
 from shared.config import BridgeConfig, TrustConfig
 from shared.errors import ConfigurationError
-from shared.structured_logging import configure_logging
 
 CONFIG: Final = "bridge.yaml"
 

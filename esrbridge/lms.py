@@ -8,7 +8,7 @@ import httpx2
 from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
 from services.outbound.lms.drivers import LmsDrivers, create_drivers
-from shared.clock import Clock
+from shared.common.clock import Clock
 from shared.config import TrustConfig
 from shared.config.secret_file import create_secret_reader
 from shared.lms.contexts import WriterRecords
@@ -30,7 +30,8 @@ async def embedded_site(trust: TrustConfig, files: Path, clock: Clock, records: 
         return await create_drivers(trust, files, clock, records)
     state = files / trust.lms.url.removeprefix(IN_PROCESS)
     transport = TokenCheckingTransport(
-        httpx2.ASGITransport(create_app(SandboxLms(state, trust.vpd), token=_TOKEN)), state.with_suffix(TOKEN_FILE_SUFFIX)
+        httpx2.ASGITransport(create_app(SandboxLms(state, trust.vpd), token=_TOKEN)),
+        state.with_suffix(TOKEN_FILE_SUFFIX),
     )
     token = create_secret_reader(trust.vpd, trust.lms.token_file)() if trust.lms.token_file else _TOKEN
     driver = SandboxDriver("http://lms", token, transport=transport)

@@ -12,8 +12,8 @@ from esrbridge.folder import archive_of
 from esrbridge.tables import Tables
 from shared.messaging.memory import MemoryBroker
 from shared.network.service_client import Connect, ServiceClient
-from shared.service.component import Build, Component, Context
-from shared.service.in_process import connect_in_process
+from shared.platform.service.component import Build, Component, Context
+from shared.platform.service.in_process import connect_in_process
 
 if TYPE_CHECKING:  # imports every service
     from esrbridge.embedded import Bridge

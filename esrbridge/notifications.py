@@ -2,7 +2,7 @@
 
 from esrbridge.embedded import Bridge
 from esrbridge.local_client import create_local_client
-from services.console.notices.notifier import Notifier
+from services.console.notifications.notifier import Notifier
 
 
 def create_notice_desk(bridge: Bridge) -> Notifier:

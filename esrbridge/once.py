@@ -9,15 +9,15 @@ from typing import Any
 from rich.console import Console
 
 from esrbridge.embedded import Bridge, open_bridge
-from esrbridge.folder import CONFIG, NOW, STATE, lock_folder, clock_at, log_file
+from esrbridge.folder import CONFIG, NOW, STATE, clock_at, lock_folder, log_file
 from esrbridge.lms import embedded_site
 from esrbridge.notifications import create_notice_desk
 from esrbridge.progress import progress_bars
 from esrbridge.reports.issues import record_issues
 from esrbridge.reports.report import collect_report
 from esrbridge.wait_for_uploads import wait_for_writers
-from services.console.notices.recipients import list_channels
-from shared.clock import Clock
+from services.console.notifications.recipients import list_channels
+from shared.common.clock import Clock
 from shared.config import load_config
 from shared.settings.secrets import verify_secrets
 

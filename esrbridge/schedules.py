@@ -12,12 +12,12 @@ from services.ingest import schema as ingest
 from services.outbound import scheduled_tasks as outbound_nightly
 from services.outbound import schema as outbound
 from services.people import schema as people
-from shared.clock import Clock
+from shared.common.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
 from shared.esr.profile import load_profile
-from shared.nights.history import RunHistory
-from shared.nights.tasks import StepSchedule, at_midnight
-from shared.nights.schedule import Step
+from shared.platform.scheduler.history import RunHistory
+from shared.platform.scheduler.schedule import Step
+from shared.platform.scheduler.tasks import StepSchedule, at_midnight
 
 
 def _completion_file(trust: TrustConfig) -> Step | None:

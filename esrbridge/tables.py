@@ -9,7 +9,7 @@ from typing import TypeVar
 
 from esrbridge.folder import CONFIG, STATE, lock_folder, log_file
 from esrbridge.local.postgres import postgres
-from shared.clock import Clock
+from shared.common.clock import Clock
 from shared.config import BridgeConfig, load_config
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES, is_current

@@ -17,8 +17,8 @@ from shared.errors import ConfigurationError
 from shared.esr.faults import Fault, FileCode
 from shared.esr.profile import Profile, load_profile
 from shared.esr.validate import Validation, validate_file
+from shared.formats.parsing.names import is_ignored_name
 from shared.lms.files import LmsProfile, LmsValidation, is_lms_profile, load_lms_profile, validate_lms_file
-from shared.saved.names import is_ignored_name
 
 SKIPPED: Final = "passed over"
 """The status of an entry that the bridge would ignore. It does not fail the validation."""
@@ -62,7 +62,9 @@ def validate_path(path: Path, profile: str, vpd: str | None, bars: Progress, rep
         try:
             all_valid = check(entry, reporter) and all_valid
         except OSError as error:
-            reporter.end({"file": entry.name, "profile": profile, "status": "unreadable", "reason": error.strerror or ""})
+            reporter.end(
+                {"file": entry.name, "profile": profile, "status": "unreadable", "reason": error.strerror or ""}
+            )
             all_valid = False
         except Exception as error:  # noqa: BLE001 - the other files of the folder are still checked
             reason = f"{FileCode.F021}: {FileCode.F021.meaning} ({type(error).__name__})"

@@ -12,7 +12,7 @@ import typer
 
 from services.ingest.arrival.inbox_scanner import INBOX_FOLDERS
 from shared.config import BridgeConfig
-from shared.saved.names import is_ignored_name
+from shared.formats.parsing.names import is_ignored_name
 
 STABLE_SECONDS: Final = 10.0
 """Seconds without change after which a file that is still open is taken as it is: some programs never close one."""

@@ -14,7 +14,7 @@ from sandbox.esr.watch import watch_folders
 from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
 from shared.errors import BridgeError, ConfigurationError
-from shared.saved.secrets import read_secret
+from shared.formats.parsing.secrets import read_secret
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -60,7 +60,9 @@ def _add_esr_commands(commands: "argparse._SubParsersAction[argparse.ArgumentPar
     answer.add_argument("--from-esr", type=Path, required=True)
     answer.add_argument("--now", type=datetime.fromisoformat, required=True)
     watch_command = _add_command(esr, "watch", _watch_folder, "answer completion files as they come, until stopped")
-    watch_command.add_argument("--folder", type=Path, required=True, help="the trust's folder, with to-esr and from-esr")
+    watch_command.add_argument(
+        "--folder", type=Path, required=True, help="the trust's folder, with to-esr and from-esr"
+    )
     watch_command.add_argument("--every", type=float, default=2.0, help="seconds between two looks")
     watch_command.add_argument("--rounds", type=int, default=0, help="looks to take; 0 goes on until stopped")
 
@@ -124,7 +126,9 @@ def _confirm_files(args: argparse.Namespace) -> list[str]:
 
 
 def _watch_folder(args: argparse.Namespace) -> Iterator[str]:
-    return watch_folders(args.state, args.vpd, args.folder, seed=args.seed, interval_seconds=args.every, max_polls=args.rounds)
+    return watch_folders(
+        args.state, args.vpd, args.folder, seed=args.seed, interval_seconds=args.every, max_polls=args.rounds
+    )
 
 
 if __name__ == "__main__":

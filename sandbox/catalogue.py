@@ -32,7 +32,9 @@ def _format_period(months: int) -> str:
     return "1 Year" if months == 12 else f"{months // 12} Years"
 
 
-def _build_competences(first_id: int, prefix: str, rows: list[tuple[str, int, float, str | None]]) -> tuple[Competence, ...]:
+def _build_competences(
+    first_id: int, prefix: str, rows: list[tuple[str, int, float, str | None]]
+) -> tuple[Competence, ...]:
     return tuple(
         Competence(str(first_id + index), f"{prefix}|{title} - {_format_period(months)}|", months, share, certification)
         for index, (title, months, share, certification) in enumerate(rows)
@@ -76,4 +78,6 @@ COMPETENCES: Final = NATIONAL + LOCAL
 
 #: Pairs of (LMS certification idnumber, ESR competence name): what a trust's mapping would say. One CSTF competence
 #: and the local ones are left out on purpose, so that evidence occurs.
-CATALOGUE: Final = [(competence.certification, competence.name) for competence in COMPETENCES if competence.certification is not None]
+CATALOGUE: Final = [
+    (competence.certification, competence.name) for competence in COMPETENCES if competence.certification is not None
+]

@@ -41,7 +41,11 @@ def create_moodle_site(state: Path) -> SandboxMoodle:
     moodle = SandboxMoodle(state)
     if not any(account["idnumber"] == KNOWN_USER_IDNUMBER for account in moodle.accounts()):
         moodle.add_account(
-            username="known", firstname="Known", lastname="Account", email="known@lms.example", idnumber=KNOWN_USER_IDNUMBER
+            username="known",
+            firstname="Known",
+            lastname="Account",
+            email="known@lms.example",
+            idnumber=KNOWN_USER_IDNUMBER,
         )
         moodle.add_field("accounttype", "menu", options=ACCOUNT_TYPES)
         moodle.add_field("dob", "datetime")

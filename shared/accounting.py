@@ -144,7 +144,9 @@ class Block:
     def adopt(self, said: LineFate) -> LineFate | None:
         """Apply an outcome that the owner published; return the one it replaced, or None if nothing changed."""
         current = self.get(said.line)
-        is_stale = said.revision <= current.revision and not (said.revision == MAX_REVISION and said.fate is not current.fate)
+        is_stale = said.revision <= current.revision and not (
+            said.revision == MAX_REVISION and said.fate is not current.fate
+        )
         if is_stale and current.fate is not Fate.PENDING:
             return None
         self._put(said)

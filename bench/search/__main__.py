@@ -16,7 +16,7 @@ from bench.search import filling, letters, lines, pages, report
 from bench.search.asking import Asked, Question, asked
 from esrbridge.embedded import STATE, open_bridge
 from esrbridge.local import postgres
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import BridgeConfig, TrustConfig
 from shared.db.engine import make_engine
 from shared.db.migrate import migrate

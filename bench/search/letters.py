@@ -12,14 +12,12 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from bench.search.asking import Ask, Question
 from bench.search.filling import PEOPLE, PER_FILE, START, VPD
-from services.console import audit
-from services.console import store
-from services.console import audit_trail
+from services.console import audit, audit_trail, store
+from services.console.audit_trail import AuditFilter as Wanted
 from services.console.dead_letters.age import find_oldest
 from services.console.dead_letters.grouping import count_open_by_code, list_groups_by_cause
 from services.console.dead_letters.search import Search, list_page
-from services.console.runs.operations import list_items, list_operations, get_operation
-from services.console.audit_trail import AuditFilter as Wanted
+from services.console.runs.operations import get_operation, list_items, list_operations
 from shared.db.engine import TrustReader
 
 GROUP: Final = "dead letters"

@@ -19,7 +19,7 @@ from esrbridge.embedded import Bridge
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.rights import ALL_ROLES, Caller
 from services.console.web.access.sessions import SessionStore
-from shared.clock import Clock
+from shared.common.clock import Clock
 
 TRUST: Final = f"/trusts/{VPD}"
 DICE: Final = random.Random(2)

@@ -4,12 +4,14 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, run_and_print, create_target
-from shared.choices import MAX_ROWS
+from esrbridge.commands.options import Now, Trust, Why, create_target, run_and_print
+from shared.contracts.choices import MAX_ROWS
 
 app = typer.Typer(no_args_is_help=True, help="Show accounts, decide whose account is whose, release suspensions.")
 
-TargetArgument = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of outbound.")]
+TargetArgument = Annotated[
+    str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of outbound.")
+]
 Person = Annotated[str, typer.Argument(help="ESR's person ID.")]
 
 
@@ -34,7 +36,9 @@ def waiting(
     """List people whose account is not created yet or was refused, with the reason's code."""
     from shared.contracts import accounts as contract
 
-    run_and_print(create_target(target, trust).read(contract.LIST_ACCOUNTS, after=after, limit=limit, warnings=warnings))
+    run_and_print(
+        create_target(target, trust).read(contract.LIST_ACCOUNTS, after=after, limit=limit, warnings=warnings)
+    )
 
 
 @app.command()
@@ -62,7 +66,9 @@ def link(
     from shared.contracts import accounts as contract
 
     destination = create_target(target, trust, now)
-    run_and_print(destination.act(contract.DECIDE_MATCH.at(person), who=destination.who, why=why, decision="link", lms_id=lms_id))
+    run_and_print(
+        destination.act(contract.DECIDE_MATCH.at(person), who=destination.who, why=why, decision="link", lms_id=lms_id)
+    )
 
 
 @app.command()

@@ -4,10 +4,12 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, run_and_print, create_target, exit_on_error
+from esrbridge.commands.options import Now, Trust, Why, create_target, exit_on_error, run_and_print
 from shared.errors import DecisionError
 
-TargetArgument = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of console.")]
+TargetArgument = Annotated[
+    str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of console.")
+]
 
 
 def acknowledge(
@@ -20,8 +22,8 @@ def acknowledge(
     now: Now = None,
 ) -> None:
     """Accept an issue as it is: it needs no attention until it gets worse."""
-    from shared.attention.issues import IssueKind
     from shared.contracts import console as contract
+    from shared.contracts.issues import IssueKind
 
     with exit_on_error():
         if kind not in list(IssueKind):

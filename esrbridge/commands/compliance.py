@@ -12,10 +12,10 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from esrbridge.commands.options import Now, Trust, run_async, create_target, exit_on_error, print_json
-from shared.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
+from esrbridge.commands.options import Now, Trust, create_target, exit_on_error, print_json, run_async
+from shared.common.atomic_files import create_private_file
+from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
 from shared.errors import ConfigurationError
-from shared.atomic_files import create_private_file
 
 Format = Literal["text", "json", "csv", "xlsx"]
 
@@ -33,7 +33,9 @@ _PERSON_COLUMNS: Final = (
     "person_id", "name", "employee_number", "organisation", "staff_group", "requirement", "status", "expires_on",
 )  # fmt: skip
 
-TargetArgument = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of competency.")]
+TargetArgument = Annotated[
+    str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of competency.")
+]
 
 
 def compliance(
@@ -137,7 +139,9 @@ def draw_bar(row: dict[str, Any], encoding: str) -> Text:
 def _build_people_table(report: dict[str, Any]) -> Table:
     named = any("name" in row for row in report["rows"])
     columns = [column for column in _PERSON_COLUMNS if named or column != "name"]
-    title = f"{report['status'].replace('_', ' ')} on {report['day']}: {report['total']:,}, shown: {len(report['rows']):,}"
+    title = (
+        f"{report['status'].replace('_', ' ')} on {report['day']}: {report['total']:,}, shown: {len(report['rows']):,}"
+    )
     table = Table(title=title, title_justify="left", box=box.SIMPLE_HEAD)
     for heading in columns:
         table.add_column(heading.replace("_", " "))

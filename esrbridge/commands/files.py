@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 from rich.console import Console
 
-from esrbridge.commands.options import JsonOption, Now, Trust, Why, run_and_print, run_async, create_target, print_json
-from shared.choices import MAX_ROWS, DEFAULT_PAGE_SIZE, FileStatus
+from esrbridge.commands.options import JsonOption, Now, Trust, Why, create_target, print_json, run_and_print, run_async
+from shared.contracts.choices import DEFAULT_PAGE_SIZE, MAX_ROWS, FileStatus
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
@@ -37,7 +37,9 @@ def list_(
         return
     screen = Console(soft_wrap=True)
     for file in files:
-        counts = ", ".join(f"{number} {group.replace('_', '-')}" for group, number in file["accounted"].items() if number)
+        counts = ", ".join(
+            f"{number} {group.replace('_', '-')}" for group, number in file["accounted"].items() if number
+        )
         detail = f"{file['code']}: {file['reason']}" if file["code"] else counts
         screen.print(f"{file['name']}  {file['status']}  {file['records']} records  {detail}")
     if len(files) == limit:

@@ -9,9 +9,9 @@ from typing import Annotated, Any, NoReturn
 import typer
 from rich.console import Console
 
-from esrbridge.commands.options import JsonOption, Now, run_async, create_target, exit_on_error, print_json
+from esrbridge.commands.options import JsonOption, Now, create_target, exit_on_error, print_json, run_async
 from esrbridge.exit_codes import ATTENTION, SUCCESS
-from shared.choices import DEFAULT_MAX_ERRORS
+from shared.contracts.choices import DEFAULT_MAX_ERRORS
 
 Folder = Annotated[Path, typer.Argument(help="Holds bridge.yaml and a folder per trust.", file_okay=False)]
 

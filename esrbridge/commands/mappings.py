@@ -7,17 +7,28 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, run_and_print, run_async, create_target, exit_on_error, print_json
+from esrbridge.commands.options import (
+    Now,
+    Trust,
+    Why,
+    create_target,
+    exit_on_error,
+    print_json,
+    run_and_print,
+    run_async,
+)
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from shared.errors import ConfigurationError, DecisionError
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
-    from shared.config.mappings import MappingSet, MappingRow
+    from shared.config.mappings import MappingRow, MappingSet
 
 app = typer.Typer(no_args_is_help=True, help="Show, draft, check, preview, apply and undo mappings.")
 
-TargetArgument = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of competency.")]
+TargetArgument = Annotated[
+    str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of competency.")
+]
 
 
 @app.command()
@@ -97,7 +108,7 @@ def export_(
     version: Annotated[int | None, typer.Option(min=0, help="A version; else the draft, or what is in force.")] = None,
 ) -> None:
     """Print mappings as YAML that import can read."""
-    from shared.config.mappings import mappings_to_yaml, mappings_from_json
+    from shared.config.mappings import mappings_from_json, mappings_to_yaml
     from shared.contracts import mappings as contract
 
     async def read(session: "Session") -> str:
@@ -109,11 +120,13 @@ def export_(
 
 
 @app.command("import")
-def import_(target: TargetArgument, file: Annotated[Path, typer.Argument(help="YAML.")], why: Why, trust: Trust = "") -> None:
+def import_(
+    target: TargetArgument, file: Annotated[Path, typer.Argument(help="YAML.")], why: Why, trust: Trust = ""
+) -> None:
     """Replace the draft with the content of a file."""
-    from shared.config.mappings import mappings_to_json, mappings_from_yaml
+    from shared.config.mappings import mappings_from_yaml, mappings_to_json
     from shared.contracts import mappings as contract
-    from shared.saved.text import NotTextError, read_text
+    from shared.formats.parsing.text import NotTextError, read_text
 
     with exit_on_error():
         try:
@@ -121,7 +134,9 @@ def import_(target: TargetArgument, file: Annotated[Path, typer.Argument(help="Y
         except NotTextError:
             raise ConfigurationError(f"{file} is not text; save it as UTF-8") from None
     destination = create_target(target, trust)
-    run_and_print(destination.act(contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(mappings)))
+    run_and_print(
+        destination.act(contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(mappings))
+    )
 
 
 @app.command()
@@ -222,7 +237,9 @@ def apply(
     from shared.contracts import mappings as contract
 
     destination = create_target(target, trust, now)
-    run_and_print(destination.act(contract.APPLY_DRAFT, who=destination.who, why=why, day=starts.date() if starts else None))
+    run_and_print(
+        destination.act(contract.APPLY_DRAFT, who=destination.who, why=why, day=starts.date() if starts else None)
+    )
 
 
 @app.command()
@@ -243,7 +260,9 @@ def _edit_draft(target: str, trust: str, why: str, change: Callable[[list["Mappi
     async def work(session: "Session") -> object:
         current = await _read_editable(session)
         draft = current.model_copy(update={"mappings": tuple(change(list(current.mappings)))})
-        result = await session.fetch_json(contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(draft))
+        result = await session.fetch_json(
+            contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(draft)
+        )
         await session.wait_until_idle()
         return result
 

@@ -9,7 +9,7 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from esrbridge.commands.options import JsonOption, Now, Trust, Why, run_async, create_target, print_json
+from esrbridge.commands.options import JsonOption, Now, Trust, Why, create_target, print_json, run_async
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from shared.errors import ConfigurationError
 
@@ -68,7 +68,9 @@ def run(
         services = session.list_services_with_step(step)
         if not services:
             raise ConfigurationError(f"there is no step {step}; 'esrbridge nights show' lists them")
-        results = [await session.fetch_json(operation.on(service), who=destination.who, why=why) for service in services]
+        results = [
+            await session.fetch_json(operation.on(service), who=destination.who, why=why) for service in services
+        ]
         await session.wait_until_idle()
         return results
 

@@ -4,7 +4,7 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import Trust, run_async, create_target, print_json
+from esrbridge.commands.options import Trust, create_target, print_json, run_async
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 
 app = typer.Typer(no_args_is_help=True, help="Test the notification channels.")
@@ -30,7 +30,9 @@ def send_test(
         create_target(target, trust),
         contract.TEST_HOSTING_NOTIFICATIONS if hosting else contract.TEST_NOTIFICATIONS,
     )
-    results = run_async(destination.run_actions(lambda session: session.fetch_json(operation, who=destination.who, why="a test")))
+    results = run_async(
+        destination.run_actions(lambda session: session.fetch_json(operation, who=destination.who, why="a test"))
+    )
     print_json(results)
     if not results:
         typer.echo(f"no channel is configured under '{'console.' if hosting else ''}notify'", err=True)

@@ -69,7 +69,7 @@ def exit_on_error() -> Iterator[None]:
     except OSError as error:
         _fail(f"{error.filename or 'the system'}: {error.strerror or type(error).__name__}")
     except Exception as error:  # noqa: BLE001 - reported without its text, which may contain personal data
-        from shared.transient_errors import get_error_code, is_transient
+        from shared.common.transient_errors import get_error_code, is_transient
 
         if is_transient(error):
             _fail(f"{get_error_code(error)}: the database did not do what was asked; docs/codes.md says what to do")
@@ -80,7 +80,7 @@ def exit_on_error() -> Iterator[None]:
 def _log_error(error: Exception) -> None:
     import structlog
 
-    from shared.structured_logging import configure_logging
+    from shared.common.structured_logging import configure_logging
 
     configure_logging("command", "ERROR")
     structlog.get_logger(__name__).error("command failed", exc_info=error)

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, run_and_print, run_async, create_target, exit_on_error
+from esrbridge.commands.options import Now, Trust, Why, create_target, exit_on_error, run_and_print, run_async
+from shared.common.atomic_files import create_private_file
 from shared.errors import ConfigurationError
-from shared.atomic_files import create_private_file
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
@@ -37,7 +37,7 @@ def file(
     """Export everything held about one person, values included, for a subject access request."""
     from services.console.subject_access import iter_values
     from shared.contracts import console as contract
-    from shared.spreadsheets import write_csv
+    from shared.formats.spreadsheets import write_csv
 
     with exit_on_error():
         if not why.strip():
@@ -108,7 +108,9 @@ def same(target: Target, one: PersonId, other: PersonId, why: Why, trust: Trust 
     from shared.contracts import people as contract
 
     destination = create_target(target, trust, now)
-    run_and_print(destination.act(contract.DECIDE_DUPLICATE.at(one, other), who=destination.who, why=why, decision="same"))
+    run_and_print(
+        destination.act(contract.DECIDE_DUPLICATE.at(one, other), who=destination.who, why=why, decision="same")
+    )
 
 
 @app.command()
@@ -117,7 +119,9 @@ def different(target: Target, one: PersonId, other: PersonId, why: Why, trust: T
     from shared.contracts import people as contract
 
     destination = create_target(target, trust, now)
-    run_and_print(destination.act(contract.DECIDE_DUPLICATE.at(one, other), who=destination.who, why=why, decision="different"))
+    run_and_print(
+        destination.act(contract.DECIDE_DUPLICATE.at(one, other), who=destination.who, why=why, decision="different")
+    )
 
 
 @app.command()
@@ -126,7 +130,9 @@ def undo(target: Target, one: PersonId, other: PersonId, why: Why, trust: Trust 
     from shared.contracts import people as contract
 
     destination = create_target(target, trust, now)
-    run_and_print(destination.act(contract.DECIDE_DUPLICATE.at(one, other), who=destination.who, why=why, decision="undo"))
+    run_and_print(
+        destination.act(contract.DECIDE_DUPLICATE.at(one, other), who=destination.who, why=why, decision="undo")
+    )
 
 
 @restriction.command("show")

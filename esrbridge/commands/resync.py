@@ -4,7 +4,7 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, run_and_print, create_target
+from esrbridge.commands.options import Now, Trust, Why, create_target, run_and_print
 
 Where = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of console.")]
 

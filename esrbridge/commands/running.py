@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import run_async, exit_on_error
+from esrbridge.commands.options import exit_on_error, run_async
 
 
 class ServiceName(StrEnum):
@@ -63,7 +63,7 @@ def forget(
 
 def serve(service: ServiceName) -> None:
     """Run one service until it is stopped. For its settings, see docs/operating.md."""
-    from shared.service.runtime import serve as run
+    from shared.platform.service.runtime import serve as run
 
     module = import_module(f"services.{service.value}.main")
     with exit_on_error():

@@ -6,10 +6,10 @@ from typing import Any, Final
 import msgspec
 
 from shared import events
-from shared.audit import AuditEntry
-from shared.bundles.bundle import Bundle
+from shared.contracts.outcomes import Outcomes
+from shared.messaging.audit import AuditEntry
 from shared.messaging.topology import AUDIT, BUNDLES, DEAD, EVENTS, LMS, OUTCOMES, RECORDS, Topology
-from shared.outcomes import Outcomes
+from shared.platform.bundles.bundle import Bundle
 
 _MEANINGS: Final = {
     RECORDS: "One message per record of ESR's files that says something new; routing key <entity>.<action>.",

@@ -190,7 +190,16 @@ def _columns(layout: RecordLayout) -> list[str]:
         column = columns[0]
         name = _format_span(columns)
         numbers = str(first) if first == last else f"{first}–{last}"
-        rows.append((numbers, name, column.form, column.use, column.list.name if column.list else "", "key" if column.key else ""))
+        rows.append(
+            (
+                numbers,
+                name,
+                column.form,
+                column.use,
+                column.list.name if column.list else "",
+                "key" if column.key else "",
+            )
+        )
     return _table(("No.", "Column", "Type", "Use", "List", "Key"), rows)
 
 
@@ -212,7 +221,11 @@ def _group_columns(columns: Sequence[Column]) -> list[tuple[int, list[Column]]]:
 
 def _continues(before: Column, column: Column) -> bool:
     previous_match, current_match = _NUMBERED.fullmatch(before.name), _NUMBERED.fullmatch(column.name)
-    if previous_match is None or current_match is None or (previous_match[1], int(previous_match[2]) + 1) != (current_match[1], int(current_match[2])):
+    if (
+        previous_match is None
+        or current_match is None
+        or (previous_match[1], int(previous_match[2]) + 1) != (current_match[1], int(current_match[2]))
+    ):
         return False
     return (before.form, before.use, before.list, before.key) == (column.form, column.use, column.list, column.key)
 

@@ -5,17 +5,17 @@ from pathlib import Path
 
 from fastapi import FastAPI
 
-from shared.clock import SystemClock
+from shared.common.clock import SystemClock
+from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import ConfigurationError
-from shared.json_types import Json
 from shared.messaging.memory import MemoryBroker
-from shared.service.component import Context
-from shared.service.loops import ServiceLoops
-from shared.service.web import create_http_app
+from shared.platform.service.component import Context
+from shared.platform.service.loops import ServiceLoops
+from shared.platform.service.web import create_http_app
 from shared.settings.config_source import StaticConfigSource
 
 

@@ -20,7 +20,10 @@ class _MassSuspension(Incident):
         return [self.feed(number, [*self.routine_records(number), *self._person_records("2026-03-08")])]
 
     def _person_records(self, termination_date: str, updated: str = "2026-03-08") -> list[Record]:
-        return [person(person_id, actual_termination_date=termination_date, last_update=updated) for person_id in self._affected]
+        return [
+            person(person_id, actual_termination_date=termination_date, last_update=updated)
+            for person_id in self._affected
+        ]
 
     @property
     def _affected_count(self) -> str:
@@ -35,14 +38,18 @@ class Leavers(_MassSuspension):
     def task(self) -> str:
         """Return the operator's briefing."""
         return (
-            f"The personnel office writes: the {self._affected_count} people of the sexual health team went to another trust; "
+            f"The personnel office writes: the {self._affected_count} people of the sexual health team went to "
+            "another trust; "
             "Sunday was their last day. Their accounts in the learning system must be closed today."
         )
 
     def check(self, seen: TrustState) -> Verdict:
         """Check that the incident was resolved correctly."""
         verdict = Verdict()
-        verdict.require(seen.suspended_person_ids() == {str(person_id) for person_id in self._affected}, "exactly their accounts are closed")
+        verdict.require(
+            seen.suspended_person_ids() == {str(person_id) for person_id in self._affected},
+            "exactly their accounts are closed",
+        )
         verdict.require(not seen.report["operator"]["suspensions"], "no closing waits for anybody")
         verdict.require(seen.is_complete(), "every line of every file has its fate, and nothing waits")
         verdict.require_reasons(seen.find_decisions("release"))
@@ -68,7 +75,8 @@ class MistakenLeavers(_MassSuspension):
     def task(self) -> str:
         """Return the operator's briefing."""
         return (
-            f"A matron is upset: the personnel office loaded a list of {self._affected_count} leavers into ESR, and it was the "
+            f"A matron is upset: the personnel office loaded a list of {self._affected_count} leavers into ESR, and "
+            "it was the "
             "wrong list: they all still work here. ESR has been put right this morning, and the service desk made the "
             f"next file at once. It lies in mail/{self.vpd}. Nobody must lose access; whoever looks at the guard today "
             "must be able to read that this is known."

@@ -65,7 +65,9 @@ class _MissingCompletions(Incident):
 
 def _latest_items(seen: TrustState) -> dict[str, Mapping[str, Any]]:
     """Return the latest item sent for each person's completion."""
-    return {item["sent"]["person_id"]: item for item in sorted(seen.items, key=lambda item: str(item["sent"]["sent_at"]))}
+    return {
+        item["sent"]["person_id"]: item for item in sorted(seen.items, key=lambda item: str(item["sent"]["sent_at"]))
+    }
 
 
 class Silence(_MissingCompletions):

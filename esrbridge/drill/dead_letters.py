@@ -86,7 +86,13 @@ class FailureBurst(Incident):
         if number != 4:
             return super().night(number)
         return [
-            self.feed(4, [person(person_id, user_person_type=LONG_TYPE, last_update="2026-03-07") for person_id in self._affected])
+            self.feed(
+                4,
+                [
+                    person(person_id, user_person_type=LONG_TYPE, last_update="2026-03-07")
+                    for person_id in self._affected
+                ],
+            )
         ]
 
     def task(self) -> str:
@@ -103,7 +109,9 @@ class FailureBurst(Incident):
         verdict = Verdict()
         outcomes = [(dead_letter.state, dead_letter.outcome) for dead_letter in seen.letters]
         expected = [("resolved", "applied")] * len(self._affected)
-        verdict.require(outcomes == expected, f"all {len(expected)} records were applied, and their cases closed by that")
+        verdict.require(
+            outcomes == expected, f"all {len(expected)} records were applied, and their cases closed by that"
+        )
         as_sent = all(_fields(dead_letter).get("user_person_type") == LONG_TYPE for dead_letter in seen.letters)
         verdict.require(as_sent, "they say what ESR sent: what is right was not edited away")
         verdict.require(not seen.find_actions("discard", "plan discard"), "nothing was discarded")

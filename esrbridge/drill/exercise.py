@@ -23,19 +23,29 @@ import yaml
 from esrbridge.cli import app
 from esrbridge.drill.accounts import Leavers, MistakenLeavers
 from esrbridge.drill.completions import Refused, Silence
+from esrbridge.drill.dead_letters import FailureBurst, PoisonRecord
 from esrbridge.drill.files import MissingFile, TruncatedFullFile
 from esrbridge.drill.incidents import Incident, Verdict
-from esrbridge.drill.dead_letters import FailureBurst, PoisonRecord
 from esrbridge.drill.lms import SECRETS, TOKEN, TokenRejected
 from esrbridge.drill.stage import LAST_NIGHT, MAIL, NOW, DrillTrust, at, read_trust_state
 from esrbridge.embedded import Bridge
 from esrbridge.once import CONFIG, with_bridge
 from esrbridge.reports.report import collect_report
 from services.console.dead_letters.validation import clear_profile_cache
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.errors import ConfigurationError
 
-KINDS: Final[tuple[type[Incident], ...]] = (PoisonRecord, FailureBurst, MissingFile, TruncatedFullFile, Leavers, MistakenLeavers, Silence, Refused, TokenRejected)
+KINDS: Final[tuple[type[Incident], ...]] = (
+    PoisonRecord,
+    FailureBurst,
+    MissingFile,
+    TruncatedFullFile,
+    Leavers,
+    MistakenLeavers,
+    Silence,
+    Refused,
+    TokenRejected,
+)
 INCIDENT_COUNT: Final = 5
 FIRST_VPD: Final = 951
 SELECTION_FILE: Final = "drill.json"
@@ -61,7 +71,9 @@ class IncidentSelection:
     def incidents(self, folder: Path) -> list[Incident]:
         """Return the incidents, each in a trust of its own."""
         known = {kind.kind: kind for kind in KINDS}
-        return [known[kind](DrillTrust(folder, str(FIRST_VPD + index)), self.seed) for index, kind in enumerate(self.kinds)]
+        return [
+            known[kind](DrillTrust(folder, str(FIRST_VPD + index)), self.seed) for index, kind in enumerate(self.kinds)
+        ]
 
 
 def load_selection(folder: Path) -> IncidentSelection:

@@ -115,7 +115,10 @@ class Incident(ABC):
     def routine_records(self, night: int) -> list[Record]:
         """Return the records of an uneventful night: one changed first name."""
         person_id = self.people[night]
-        return [person(person_id, first_name=f"Quiet{night}", last_update=f"2026-03-0{3 + night}"), assignment(person_id)]
+        return [
+            person(person_id, first_name=f"Quiet{night}", last_update=f"2026-03-0{3 + night}"),
+            assignment(person_id),
+        ]
 
     @property
     def trust(self) -> tuple[str, str]:

@@ -18,7 +18,7 @@ from services.confirmations import store as confirmations
 from services.console import audit, store
 from services.ingest.schema import ACTIONS as FILE_ACTIONS
 from services.outbound.accounts.commands import list_decisions
-from services.outbound.towards_esr.commands import list_open_cases
+from services.outbound.to_esr.commands import list_open_cases
 from shared.esr.profile import load_profile
 from shared.esr.writer import write_file
 
@@ -160,7 +160,10 @@ def full_file_records(people: Sequence[int]) -> list[Record]:
         "renewal_period_frequency": "2",
         "renewal_period_units": "Year",
     }
-    return [("CDA", competence), *(record for person_id in people for record in (person(person_id), assignment(person_id)))]
+    return [
+        ("CDA", competence),
+        *(record for person_id in people for record in (person(person_id), assignment(person_id))),
+    ]
 
 
 @dataclass(frozen=True, slots=True)

@@ -33,7 +33,10 @@ def install_rabbitmq(apt_get: Path, log: Path, policy: Path = POLICY) -> None:
     """
     _log.warning("RabbitMQ is not installed; installing the package rabbitmq-server.")
     with _services_forbidden(policy), log.open("wb") as output:
-        for command in (["update"], ["install", *LOCK_WAIT_OPTIONS, "--yes", "--no-install-recommends", "rabbitmq-server"]):
+        for command in (
+            ["update"],
+            ["install", *LOCK_WAIT_OPTIONS, "--yes", "--no-install-recommends", "rabbitmq-server"],
+        ):
             try:
                 subprocess.run(  # noqa: S603
                     [apt_get, "--quiet", *command],

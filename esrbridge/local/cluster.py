@@ -17,11 +17,11 @@ from io import TextIOWrapper
 from pathlib import Path
 
 from esrbridge.local.processes import (
-    terminate_process,
     free_ports,
     last_lines,
     locked,
     read_pid,
+    terminate_process,
     wait_until,
 )
 from esrbridge.local.wheel import make_runnable, programs_for, server_account

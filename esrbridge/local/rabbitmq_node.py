@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from esrbridge.local.processes import terminate_process, free_ports, last_lines, read_pid, wait_until
+from esrbridge.local.processes import free_ports, last_lines, read_pid, terminate_process, wait_until
 from shared.errors import BackendUnavailableError
 
 #: Seconds until the node has to answer; it takes four to six on two cores.

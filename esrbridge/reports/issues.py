@@ -9,16 +9,15 @@ from typing import TYPE_CHECKING, Final
 from services.competency import attention as competency
 from services.confirmations.ledger import attention as confirmations
 from services.console import attention as console
-from services.console.needs import acknowledgements
-from services.console.needs import history
-from services.console.needs.acknowledgements import Acknowledgement
+from services.console.issues import acknowledgements, history
+from services.console.issues.acknowledgements import Acknowledgement
 from services.ingest import attention as ingest
 from services.outbound import attention as outbound
 from services.people import attention as people
-from shared.attention.issues import Issue
 from shared.config import TrustConfig
+from shared.contracts.issues import Issue
 from shared.db.engine import TrustReader
-from shared.service.component import IssueReader
+from shared.platform.service.component import IssueReader
 
 if TYPE_CHECKING:
     from esrbridge.embedded import Bridge

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from esrbridge.targets.address import is_url
-from shared.attention.issues import IssueKind
+from shared.contracts.issues import IssueKind
 
 COMMAND_BY_ISSUE_KIND: Final[Mapping[IssueKind, tuple[str, str]]] = {
     IssueKind.FILE_LATE: ("files alarms", "ingest"),

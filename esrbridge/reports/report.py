@@ -5,8 +5,8 @@ from typing import Any, Protocol
 
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from esrbridge.folder import select_trusts
-from esrbridge.schedules import create_run_histories
 from esrbridge.reports.issues import read_issues
+from esrbridge.schedules import create_run_histories
 from services.competency import store as competency
 from services.confirmations import store as confirmations
 from services.console import store as console
@@ -14,16 +14,16 @@ from services.console.dead_letters import actions
 from services.ingest import store as ingest
 from services.ingest.arrival import calendar_monitor
 from services.ingest.checking import roster
-from services.ingest.towards_esr.full_file_requests import list_requests
+from services.ingest.to_esr.full_file_requests import list_requests
 from services.outbound import store as outbound
 from services.outbound.accounts.commands import count_pending_decisions
 from services.outbound.lms import connection_state
 from services.people import store as people
-from shared.attention.issues import IssueKind
-from shared.clock import Clock
+from shared.common.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
+from shared.contracts.issues import IssueKind
 from shared.db.engine import TrustReader
-from shared.nights.history import RunHistory
+from shared.platform.scheduler.history import RunHistory
 
 
 class ReportSource(Protocol):
@@ -49,7 +49,9 @@ async def collect_report(bridge: ReportSource, vpd: str = "") -> dict[str, Any]:
     return {"exit": ATTENTION if attention else SUCCESS, "waiting_for": bridge.waiting_for, "trusts": trusts}
 
 
-async def _trust_report(bridge: ReportSource, histories: Mapping[str, RunHistory], trust: TrustConfig) -> dict[str, Any]:
+async def _trust_report(
+    bridge: ReportSource, histories: Mapping[str, RunHistory], trust: TrustConfig
+) -> dict[str, Any]:
     readers, vpd = bridge.readers, trust.vpd
     async with readers["ingest"].trust(vpd) as connection:
         files = await ingest.list_all(connection, vpd)
@@ -85,7 +87,9 @@ async def _trust_report(bridge: ReportSource, histories: Mapping[str, RunHistory
         "alarms": alarms,
         "requests": requests,
         "late_steps": late_steps,
-        "needs_somebody": [issue.as_json for issue in issues if issue.what is IssueKind.FILE_HELD or not issue.is_transient(now)],
+        "needs_somebody": [
+            issue.as_json for issue in issues if issue.what is IssueKind.FILE_HELD or not issue.is_transient(now)
+        ],
         "acknowledged": [item.as_json() for item in acknowledged],
         "people": states,
         "accounts": counts["accounts"],
@@ -115,8 +119,14 @@ def needs_attention(trust: dict[str, Any]) -> bool:
     acknowledged = {issue["what"] for issue in trust["acknowledged"]}
     statuses = {file["status"] for file in trust["files"]}
     unfinished = (
-        (trust["accounts"].get("waiting"), {IssueKind.LMS_WAITS, IssueKind.ACCOUNTS_MISSING, IssueKind.MATCHES, IssueKind.SUSPENSIONS}),
+        (
+            trust["accounts"].get("waiting"),
+            {IssueKind.LMS_WAITS, IssueKind.ACCOUNTS_MISSING, IssueKind.MATCHES, IssueKind.SUSPENSIONS},
+        ),
         (trust["dead_letters"], {IssueKind.DEAD_LETTERS}),
-        (statuses - {"complete", "discarded", "held", "quarantined", "refused"}, {IssueKind.FILE_STUCK, IssueKind.FILE_LOST}),
+        (
+            statuses - {"complete", "discarded", "held", "quarantined", "refused"},
+            {IssueKind.FILE_STUCK, IssueKind.FILE_LOST},
+        ),
     )
     return any(work and acknowledged.isdisjoint(causes) for work, causes in unfinished)

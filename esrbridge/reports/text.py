@@ -7,11 +7,11 @@ from rich.box import SIMPLE_HEAD
 from rich.console import Console
 from rich.table import Table
 
-from esrbridge.reports.report import needs_attention
 from esrbridge.reports.next_steps import next_step
+from esrbridge.reports.report import needs_attention
 from shared.accounting import WORDS
-from shared.attention.issues import IssueKind
 from shared.codes import AccountCode
+from shared.contracts.issues import IssueKind
 from shared.esr.faults import is_warning
 
 NAME_WIDTH: Final = 40
@@ -78,7 +78,9 @@ def print_service_report(report: dict[str, Any], screen: Console, target: str) -
 
 def _print_issues(vpd: str, trust: dict[str, Any], screen: Console, target: str) -> None:
     for open_issue in trust["needs_somebody"]:
-        screen.print(f"  {_describe_issue(open_issue)} {open_issue['advice']} [{open_issue['what']}]", style="red", markup=False)
+        screen.print(
+            f"  {_describe_issue(open_issue)} {open_issue['advice']} [{open_issue['what']}]", style="red", markup=False
+        )
         for finding in trust.get("findings", ()) if open_issue["what"] == IssueKind.LMS_WAITS else ():
             screen.print(f"    {finding['code']}: {finding['sentence']}", style="red", markup=False)
         if command := next_step(open_issue["what"], target, vpd):

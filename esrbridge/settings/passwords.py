@@ -7,7 +7,7 @@ from typing import Final
 from shared.db.releases import SERVICES
 from shared.db.rights.roles import PREFIX_VARIABLE, Roles
 from shared.errors import ConfigurationError
-from shared.saved.secrets import read_key
+from shared.formats.parsing.secrets import read_key
 
 ADMINISTRATORS_URL: Final = "ESRBRIDGE_ADMIN_DATABASE_URL"
 

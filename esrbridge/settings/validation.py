@@ -3,12 +3,12 @@
 from dataclasses import replace
 from pathlib import Path
 
-from services.console.notices.checks import check_channels, check_mail_server
+from services.console.notifications.checks import check_channels, check_mail_server
 from services.console.web.access.guard import load_api_clients
 from services.console.web.app import create_identity_provider
 from shared.config import BridgeConfig
-from shared.config.validation_errors import SettingsError
 from shared.config.loading import LoadedSettings, TrustSection, read_settings
+from shared.config.validation_errors import SettingsError
 from shared.errors import ConfigurationError
 from shared.settings.parts import split_config
 from shared.settings.secrets import check_secrets

@@ -10,13 +10,13 @@ from services.console import store
 from services.console.dead_letters import actions
 from services.console.dead_letters.validation import RecordValidator
 from services.console.dead_letters.views import to_edit_history
+from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.contracts.dead_letters import GET_LETTER, LIST_EDITS
 from shared.contracts.operation import Audit
 from shared.db.engine import TrustReader
-from shared.json_types import Json
-from shared.service.component import Component
-from shared.service.routing import Vpd, handle
+from shared.platform.service.component import Component
+from shared.platform.service.routing import Vpd, handle
 
 _AUDIT: Final = Audit("revealed", "{letter}")
 
@@ -31,7 +31,9 @@ def add_reveal_routes(console: Component, reader: TrustReader, config: BridgeCon
     @handle(router, REVEAL_LETTER)
     async def reveal_letter(vpd: Vpd, letter: str) -> Json:
         async with reader.trust(vpd) as connection:
-            return actions.to_detail(await _get_row(connection, vpd, letter), reveal=True, schemas=RecordValidator(config))
+            return actions.to_detail(
+                await _get_row(connection, vpd, letter), reveal=True, schemas=RecordValidator(config)
+            )
 
     @handle(router, REVEAL_EDITS)
     async def reveal_edits(vpd: Vpd, letter: str) -> list[Json]:

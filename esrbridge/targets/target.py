@@ -13,8 +13,8 @@ from esrbridge.folder import clock_at
 from esrbridge.targets.address import is_url
 from esrbridge.targets.remote import RemoteSession
 from esrbridge.targets.session import Fields, Result, Session
+from shared.common.credentials import FOLDER, use_credential
 from shared.contracts.operation import Operation
-from shared.service.credentials import FOLDER, use_credential
 
 if TYPE_CHECKING:
     from esrbridge.embedded import Bridge

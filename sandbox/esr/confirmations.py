@@ -8,7 +8,16 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from sandbox.esr.format import ENCODING, INTERFACE_VERSION, LAYOUTS, NEVER, FileName, is_timestamp, parse_name, split_record
+from sandbox.esr.format import (
+    ENCODING,
+    INTERFACE_VERSION,
+    LAYOUTS,
+    NEVER,
+    FileName,
+    is_timestamp,
+    parse_name,
+    split_record,
+)
 
 SentRecordLookup = Callable[[str], Sequence[tuple[str, str]] | None]
 """Returns the (record type, key) of each record in a feed file, or None if no file of that name was sent."""
@@ -44,7 +53,9 @@ class RejectedRecord:
     code: str
 
 
-def read_confirmation(name: str, content: bytes, vpd: str, sent: SentRecordLookup) -> tuple[FileConfirmation, list[RejectedRecord]]:
+def read_confirmation(
+    name: str, content: bytes, vpd: str, sent: SentRecordLookup
+) -> tuple[FileConfirmation, list[RejectedRecord]]:
     """Parse a confirmation into its summary and rejected records. Raises InvalidInboundFileError."""
     records = _parse_records(name, content, vpd)
     confirmed = _read_summary(name, records[0])
@@ -99,7 +110,9 @@ def _parse_records(name: str, content: bytes, vpd: str) -> list[dict[str, str]]:
 def _parse_record(position: int, fields: list[str]) -> dict[str, str]:
     columns = LAYOUTS[fields[0]]
     if len(fields) != len(columns) + 1:
-        raise InvalidInboundFileError(f"record {position}: {fields[0]} has {len(fields)} columns, not {len(columns) + 1}")
+        raise InvalidInboundFileError(
+            f"record {position}: {fields[0]} has {len(fields)} columns, not {len(columns) + 1}"
+        )
     record = dict(zip(columns, fields[1:], strict=True))
     if record["message_type"] not in _LEVELS or bool(record["message_type"]) != bool(record["message_code"]):
         raise InvalidInboundFileError(f"record {position}: message type and code do not go together")

@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import datetime
 from random import Random
 
-from sandbox.esr.format import FileName, build_file, format_record, split_lines, format_timestamp, split_record
+from sandbox.esr.format import FileName, build_file, format_record, format_timestamp, split_lines, split_record
 
 
 def drop_last_record(content: bytes) -> bytes:
@@ -23,7 +23,9 @@ def rewrite_records(content: bytes, change: Callable[[list[str]], list[str]]) ->
 
 def drop_some_results(content: bytes, rng: Random) -> bytes:
     """Remove random results from a confirmation, leaving its summary unchanged."""
-    return rewrite_records(content, lambda records: [*records[:1], *(record for record in records[1:] if rng.random() < 0.5)])
+    return rewrite_records(
+        content, lambda records: [*records[:1], *(record for record in records[1:] if rng.random() < 0.5)]
+    )
 
 
 def add_unknown_result(content: bytes) -> bytes:

@@ -8,7 +8,7 @@ from dataclasses import astuple
 from datetime import date, datetime
 from pathlib import Path
 
-from sandbox.esr.confirmations import InvalidInboundFileError, FileConfirmation, RejectedRecord, read_confirmation
+from sandbox.esr.confirmations import FileConfirmation, InvalidInboundFileError, RejectedRecord, read_confirmation
 from sandbox.esr.format import LAYOUTS, parse_name, split_record
 from sandbox.esr.ledger import key_column
 from sandbox.esr.requests import read_request
@@ -93,12 +93,15 @@ class FeedResponses:
     def _save_confirmation(self, confirmed: FileConfirmation, refused: Iterable[RejectedRecord]) -> None:
         previous = self.get_confirmation(confirmed.file)
         if confirmed.status != "DUPLICATE" and previous is not None and previous.status in ("SUCCESS", "PARTIAL"):
-            self.record_violation(confirmed.confirmation, f"{previous.confirmation} has confirmed {confirmed.file} before")
+            self.record_violation(
+                confirmed.confirmation, f"{previous.confirmation} has confirmed {confirmed.file} before"
+            )
             return
         self._check_sequence(confirmed.confirmation)
         self._db.execute("insert into confirmed values (?, ?, ?, ?, ?, ?, ?)", astuple(confirmed))
         self._db.executemany(
-            "insert into refused values (?, ?, ?)", [(confirmed.file, record.position, record.code) for record in refused]
+            "insert into refused values (?, ?, ?)",
+            [(confirmed.file, record.position, record.code) for record in refused],
         )
 
     def _check_sequence(self, name: str) -> None:

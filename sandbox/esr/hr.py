@@ -92,7 +92,9 @@ class HumanResources:
         """Give an employee a second assignment: employee number plus suffix, not primary."""
         number = self._person(person_id)["employee_number"]
         columns = self._assignment_columns(person_id, start)
-        self.ledger.put("ASA", {**columns, **_employment_columns(f"{number}-2", start), "primary_assignment": "N", "fte": "0"})
+        self.ledger.put(
+            "ASA", {**columns, **_employment_columns(f"{number}-2", start), "primary_assignment": "N", "fte": "0"}
+        )
 
     def advance_application(self, person_id: str, today: date) -> None:
         """Move an application to its next status, as far as Offer Accepted."""
@@ -120,7 +122,11 @@ class HumanResources:
             "last_update": format_day(today),
         }
         self.ledger.new_slice("PRA", person, today, changes)
-        employed = {**_employment_columns(number, today), **_IN_A_LATER_SLICE, "last_update": self._random_office_time(today)}
+        employed = {
+            **_employment_columns(number, today),
+            **_IN_A_LATER_SLICE,
+            "last_update": self._random_office_time(today),
+        }
         self.ledger.new_slice("ASA", application, today, employed)
         self.ledger.set_person_state(person_id, "employee")
 
@@ -192,7 +198,9 @@ class HumanResources:
         }
         self.ledger.new_slice("ASA", current, today, changes)
 
-    def record_training(self, person_id: str, competence: Competence, achieved_on: date, entered: date | None = None) -> str:
+    def record_training(
+        self, person_id: str, competence: Competence, achieved_on: date, entered: date | None = None
+    ) -> str:
         """Record a competence with the expiry that its period gives; returns the element id."""
         values = {
             "competency_name": self._names[competence.competence_id],

@@ -4,10 +4,20 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from sandbox.esr.record_validation import RecordLoader, RecordResult
-from sandbox.esr.format import INTERFACE_VERSION, LAYOUTS, NEVER, FileName, is_timestamp, format_record, split_lines, parse_name, split_record
+from sandbox.esr.file_log import FileLog, StoredResult
+from sandbox.esr.format import (
+    INTERFACE_VERSION,
+    LAYOUTS,
+    NEVER,
+    FileName,
+    format_record,
+    is_timestamp,
+    parse_name,
+    split_lines,
+    split_record,
+)
 from sandbox.esr.ledger import Ledger
-from sandbox.esr.file_log import StoredResult, FileLog
+from sandbox.esr.record_validation import RecordLoader, RecordResult
 from shared.errors import FileRefusedError
 
 NEXT_SEQUENCE_KEY: Final = "next CMP"

@@ -6,10 +6,10 @@ from pathlib import Path
 
 from sandbox import database
 from sandbox.esr.confirmations import FileConfirmation
+from sandbox.esr.feed_responses import FeedResponses
+from sandbox.esr.file_log import FileLog, StoredResult
 from sandbox.esr.format import END_OF_TIME
 from sandbox.esr.ledger import Ledger, RecordValues
-from sandbox.esr.file_log import StoredResult, FileLog
-from sandbox.esr.feed_responses import FeedResponses
 
 
 class EsrInspector:
@@ -49,7 +49,9 @@ class EsrInspector:
     def competences(self) -> dict[str, str]:
         """Return competence names by id."""
         with self._ledger() as ledger:
-            return {definition["competence_id"]: definition["competence_name"] for definition in ledger.list_records("CDA")}
+            return {
+                definition["competence_id"]: definition["competence_name"] for definition in ledger.list_records("CDA")
+            }
 
     def results(self, lms_reference: str) -> list[StoredResult]:
         """Return all of ESR's results for a completion reference, oldest first."""

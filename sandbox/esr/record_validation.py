@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final
 
-from sandbox.esr.format import add_months, format_day, is_timestamp, format_timestamp, parse_day, parse_fields
+from sandbox.esr.format import add_months, format_day, format_timestamp, is_timestamp, parse_day, parse_fields
 from sandbox.esr.hr import add_achievement
 from sandbox.esr.ledger import Ledger, LoadedReference, RecordValues
 
@@ -145,7 +145,11 @@ class RecordLoader:
         for achievement in self._existing_achievements(record):
             if achievement["date_from"] == record["date_from"] and achievement.get("date_to", "") == until:
                 return _duplicate_warning(achievement["competency_element_id"])
-        newer = [achievement for achievement in self._existing_achievements(record) if achievement["date_from"] > record["date_from"]]
+        newer = [
+            achievement
+            for achievement in self._existing_achievements(record)
+            if achievement["date_from"] > record["date_from"]
+        ]
         if newer:
             newest = max(newer, key=lambda achievement: achievement["date_from"])
             text = "A newer achievement is held; not overwritten"
@@ -196,7 +200,9 @@ class RecordLoader:
 
     def _existing_achievements(self, record: RecordValues) -> list[RecordValues]:
         achievements = self._ledger.list_for_person("CMA", record["person_id"])
-        return [achievement for achievement in achievements if achievement.get("competence_id") == record["competence_id"]]
+        return [
+            achievement for achievement in achievements if achievement.get("competence_id") == record["competence_id"]
+        ]
 
     def _has_left(self, person_id: str) -> bool:
         person = self._ledger.get_latest("PRA", person_id) or {}

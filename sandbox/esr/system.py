@@ -16,11 +16,20 @@ from zoneinfo import ZoneInfo
 from sandbox import database
 from sandbox.esr import inbox as esr_inbox
 from sandbox.esr import trust
-from sandbox.esr.format import NEVER, FileName, build_file, format_day, format_record, format_midnight, format_timestamp, parse_name
-from sandbox.esr.ledger import SCHEMA, Ledger
-from sandbox.esr.file_log import FileLog
 from sandbox.esr.feed_responses import FeedResponses
+from sandbox.esr.file_log import FileLog
+from sandbox.esr.format import (
+    NEVER,
+    FileName,
+    build_file,
+    format_day,
+    format_midnight,
+    format_record,
+    format_timestamp,
+    parse_name,
+)
 from sandbox.esr.inspector import EsrInspector
+from sandbox.esr.ledger import SCHEMA, Ledger
 from shared.errors import ConfigurationError, FileRefusedError
 
 LONDON: Final = ZoneInfo("Europe/London")
@@ -101,7 +110,9 @@ class SandboxEsr:
                 self._simulate_day(stores.ledger, yesterday)
                 records = stores.ledger.format_lines(_FEED_RECORD_TYPES, changed_only=True)
                 if with_faults:
-                    records.append(format_record("CMA", trust.build_invalid_record(stores.ledger, self._vpd, yesterday)))
+                    records.append(
+                        format_record("CMA", trust.build_invalid_record(stores.ledger, self._vpd, yesterday))
+                    )
                 name = self._feed_name(stores.ledger, "CSC", day)
                 path = _queue_feed(stores, folder, name, format_midnight(previous), records)
                 stores.ledger.mark_sent(everything=False)
@@ -186,10 +197,14 @@ class SandboxEsr:
         previous = stores.ledger.get_setting(_LAST_CONFIRMATION) or format_timestamp(run - timedelta(days=1))
         current = format_timestamp(run)
         stores.ledger.set_setting(_LAST_CONFIRMATION, current)
-        confirmation = build_file(name, created=format_timestamp(now), previous=previous, current=current, records=records)
+        confirmation = build_file(
+            name, created=format_timestamp(now), previous=previous, current=current, records=records
+        )
         return stores.file_log.queue_file(name, folder, confirmation)
 
-    def _process_file(self, stores: _Stores, name: str, content: bytes, now: datetime, confirmation: FileName) -> list[str]:
+    def _process_file(
+        self, stores: _Stores, name: str, content: bytes, now: datetime, confirmation: FileName
+    ) -> list[str]:
         """Return the records of the confirmation of one completion file."""
         try:
             esr_inbox.check_repeat(name, stores.file_log)

@@ -216,8 +216,12 @@ class TrustDay:
         """Choose the competence that the person achieved longest ago, or never."""
         newest: dict[str, date] = {}
         for achievement in self._ledger.list_for_person("CMA", person_id):
-            newest[achievement["competence_id"]] = max(achievement_date(achievement), newest.get(achievement["competence_id"], date.min))
-        candidates = [competence for competence in COMPETENCES if newest.get(competence.competence_id, date.min) < self._today]
+            newest[achievement["competence_id"]] = max(
+                achievement_date(achievement), newest.get(achievement["competence_id"], date.min)
+            )
+        candidates = [
+            competence for competence in COMPETENCES if newest.get(competence.competence_id, date.min) < self._today
+        ]
         return min(candidates, key=lambda competence: newest.get(competence.competence_id, date.min), default=None)
 
     def _add_applicants(self) -> None:

@@ -119,7 +119,9 @@ class UnreliableTransport:
             case "twice":
                 self._delayed.append((now + timedelta(days=1), inbox, content))
             case "said_again":
-                new_name, copy = esr_mishaps.renumber_confirmation(parts, content, self._duplicate_sequence(parts), now + timedelta(days=1))
+                new_name, copy = esr_mishaps.renumber_confirmation(
+                    parts, content, self._duplicate_sequence(parts), now + timedelta(days=1)
+                )
                 self._delayed.append((now + timedelta(days=1), inbox.with_name(str(new_name)), copy))
             case "in_part":
                 content = esr_mishaps.drop_some_results(content, self.rng)

@@ -11,12 +11,12 @@ from pathlib import Path
 from typing import Final
 
 from sandbox import database
-from sandbox.esr.format import LAYOUTS, FileName, split_lines, parse_name, split_record, parse_fields
-from sandbox.esr.ledger import SENT, Ledger
-from sandbox.esr.file_log import FileLog
 from sandbox.esr.feed_responses import FeedResponses
+from sandbox.esr.file_log import FileLog
+from sandbox.esr.format import LAYOUTS, FileName, parse_fields, parse_name, split_lines, split_record
+from sandbox.esr.ledger import SENT, Ledger
 from sandbox.esr.system import SandboxEsr
-from shared.clock import Clock, SystemClock
+from shared.common.clock import Clock, SystemClock
 
 _FEEDS: Final = ("CSF", "CSC")
 _DELETES: Final = ("ASD", "CMD")

@@ -7,7 +7,15 @@ and a parent before its child organisation. Nobody can be their own manager. Job
 import sqlite3
 from typing import Final, Literal
 
-from sandbox.lms.validation import SandboxResult, BaseOperation, RejectedError, Text, applied, require_account, require_values
+from sandbox.lms.validation import (
+    BaseOperation,
+    RejectedError,
+    SandboxResult,
+    Text,
+    applied,
+    require_account,
+    require_values,
+)
 
 SCHEMA: Final = """
 create table if not exists job (idnumber text primary key, account text not null, full_name text not null,
@@ -55,7 +63,9 @@ def apply_job_operation(db: sqlite3.Connection, operation: PutJob | RemoveJob | 
             return _put_job(db, operation)
         case RemoveJob():
             require_values(operation, "job")
-            deleted = db.execute("delete from job where idnumber = ? and account = ?", (operation.job, operation.idnumber))
+            deleted = db.execute(
+                "delete from job where idnumber = ? and account = ?", (operation.job, operation.idnumber)
+            )
             return applied("removed" if deleted.rowcount else "unchanged")
         case PutHierarchy():
             return _put_hierarchy(db, operation)

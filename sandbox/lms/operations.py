@@ -16,9 +16,9 @@ from sandbox.lms import jobs
 from sandbox.lms.jobs import PutHierarchy, PutJob, RemoveJob
 from sandbox.lms.validation import (
     MAX_LENGTHS,
-    SandboxResult,
     BaseOperation,
     RejectedError,
+    SandboxResult,
     Text,
     applied,
     require_account,
@@ -200,7 +200,11 @@ def _put_account(db: sqlite3.Connection, operation: _Account) -> SandboxResult:
     _require_unique(db, operation)
     existing = db.execute("select * from account where idnumber = ?", (operation.idnumber,)).fetchone()
     fields = {**(json.loads(existing["fields"]) if existing else {}), **operation.fields}
-    columns = (*(getattr(operation, name) for name in MAX_LENGTHS), operation.account_type, json.dumps(fields, sort_keys=True))
+    columns = (
+        *(getattr(operation, name) for name in MAX_LENGTHS),
+        operation.account_type,
+        json.dumps(fields, sort_keys=True),
+    )
     if existing is None:
         number = "(select coalesce(max(id), 0) + 1 from account)"
         db.execute(f"insert into account ({_ACCOUNT_COLUMNS}, id) values (?, ?, ?, ?, ?, ?, ?, {number})", columns)  # noqa: S608
@@ -254,7 +258,8 @@ def _record_completion(db: sqlite3.Connection, operation: RecordCompletion) -> S
     completed = require_day("completed_on", operation.completed_on)
     expires = require_day("expires_on", operation.expires_on) if operation.expires_on is not None else None
     current = db.execute(
-        "select completed_on from held where idnumber = ? and certification = ?", (operation.idnumber, operation.certification)
+        "select completed_on from held where idnumber = ? and certification = ?",
+        (operation.idnumber, operation.certification),
     ).fetchone()
     if current is None or completed > current["completed_on"]:
         certify(db, operation.idnumber, operation.certification, completed, expires)
@@ -262,7 +267,8 @@ def _record_completion(db: sqlite3.Connection, operation: RecordCompletion) -> S
     if completed == current["completed_on"]:
         return applied("unchanged")
     db.execute(
-        "insert or replace into history values (?, ?, ?, ?)", (operation.idnumber, operation.certification, completed, expires)
+        "insert or replace into history values (?, ?, ?, ?)",
+        (operation.idnumber, operation.certification, completed, expires),
     )
     return applied("history")
 

@@ -20,7 +20,7 @@ from sandbox.lms import learners
 from sandbox.lms import operations as lms_operations
 from sandbox.lms.operations import Operation
 from sandbox.lms.validation import SandboxResult
-from shared.json_types import Json
+from shared.common.json_types import Json
 
 __all__ = ["CATALOGUE", "MAX_OPERATIONS", "SandboxLms"]
 
@@ -48,7 +48,11 @@ class SandboxLms:
         self._admitted: deque[float] = deque()
         self._lock = threading.Lock()
         database.create_database(state, lms_operations.SCHEMA, {"vpd": vpd, "seed": str(seed)})
-        offered = [(competence.certification, competence.title, competence.months) for competence in COMPETENCES if competence.certification]
+        offered = [
+            (competence.certification, competence.title, competence.months)
+            for competence in COMPETENCES
+            if competence.certification
+        ]
         with database.transaction(state) as db:
             db.executemany("insert or ignore into certification values (?, ?, ?)", offered)
 

@@ -5,7 +5,14 @@ from dataclasses import dataclass
 from typing import Final
 from zoneinfo import ZoneInfo
 
-from sandbox.moodle.errors import MoodleError, access_refused, account_locked, invalid_parameter, invalid_token, no_record
+from sandbox.moodle.errors import (
+    MoodleError,
+    access_refused,
+    account_locked,
+    invalid_parameter,
+    invalid_token,
+    no_record,
+)
 
 USE: Final = "webservice/rest:use"
 CREATE: Final = "moodle/user:create"
@@ -86,7 +93,10 @@ def authenticate(db: sqlite3.Connection, token: str, site_zone: str) -> Caller:
         raise error
     rows = db.execute("select name from capability where user = ?", (row["id"],)).fetchall()
     caller = Caller(
-        row["id"], resolve_timezone(row["timezone"], site_zone), bool(row["admin"]), frozenset(capability["name"] for capability in rows)
+        row["id"],
+        resolve_timezone(row["timezone"], site_zone),
+        bool(row["admin"]),
+        frozenset(capability["name"] for capability in rows),
     )
     if not caller.has_capability(USE):
         raise access_refused()

@@ -16,7 +16,7 @@ from sandbox.moodle.errors import (
     password_policy,
     write_failed,
 )
-from shared.json_types import Json
+from shared.common.json_types import Json
 
 MAX_LENGTHS: Final[Mapping[str, int]] = {
     "username": 100,
@@ -57,11 +57,18 @@ def _create_user(db: sqlite3.Connection, caller: Caller, user_data: Json, *, rac
     _require_valid(user_data)
     if not raced:
         _require_unique(db, user_data)
-    values = {name: user_data[name] for name in _COLUMNS if name in user_data} | {"country": _normalise_country(user_data.get("country"))}
+    values = {name: user_data[name] for name in _COLUMNS if name in user_data} | {
+        "country": _normalise_country(user_data.get("country"))
+    }
     user = _save_user(db, None, values)
     forced = {"type": "auth_forcepasswordchange", "value": "1"}
     _save_fields_and_preferences(
-        db, caller, user, user_data | {"preferences": [*user_data.get("preferences", []), forced]} if _emails_password(user_data) else user_data
+        db,
+        caller,
+        user,
+        user_data | {"preferences": [*user_data.get("preferences", []), forced]}
+        if _emails_password(user_data)
+        else user_data,
     )
     return {"id": user, "username": user_data["username"]}
 
@@ -146,7 +153,9 @@ def update_users(db: sqlite3.Connection, caller: Caller, users: list[Json]) -> J
         except MoodleError as error:
             code = error.errorcode
         if code:
-            warnings.append({"item": "user", "itemid": user_data["id"], "warningcode": code, "message": f"error/{code}"})
+            warnings.append(
+                {"item": "user", "itemid": user_data["id"], "warningcode": code, "message": f"error/{code}"}
+            )
         response_invalid = response_invalid or "<" in code
     return invalid_response() if response_invalid else {"warnings": warnings}
 

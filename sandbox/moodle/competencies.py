@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from sandbox import database
-from shared.json_types import Json
+from shared.common.json_types import Json
 
 SCHEMA: Final = """
 create table if not exists scale (id integer primary key autoincrement, items text not null);

@@ -15,8 +15,8 @@ from sandbox import database
 from sandbox.moodle import access
 from sandbox.moodle.access import Caller
 from sandbox.moodle.errors import invalid_parameter, no_course_access, no_record, refused
-from sandbox.moodle.params import Node, StructParam, ScalarParam
-from shared.json_types import Json
+from sandbox.moodle.params import Node, ScalarParam, StructParam
+from shared.common.json_types import Json
 
 FunctionHandler = Callable[[sqlite3.Connection, Caller, Json], Any]
 
@@ -103,7 +103,9 @@ def _is_enrolled(db: sqlite3.Connection, course: int, user: int) -> bool:
 
 
 def _load_criteria(db: sqlite3.Connection, course: int) -> Json:
-    criteria: Json = json.loads(db.execute("select criteria from course where id = ?", (course,)).fetchone()["criteria"])
+    criteria: Json = json.loads(
+        db.execute("select criteria from course where id = ?", (course,)).fetchone()["criteria"]
+    )
     return criteria
 
 
@@ -176,7 +178,13 @@ def _get_courses_by_field(db: sqlite3.Connection, caller: Caller, args: Json) ->
 _REQUIRED_INT: Final = ScalarParam("int", required=True)
 
 FUNCTIONS: Final[dict[str, tuple[Node, FunctionHandler]]] = {
-    "core_completion_get_course_completion_status": (StructParam({"courseid": _REQUIRED_INT, "userid": _REQUIRED_INT}), _get_completion_status),
-    "core_course_get_courses_by_field": (StructParam({"field": ScalarParam("alpha"), "value": ScalarParam("raw")}), _get_courses_by_field),
+    "core_completion_get_course_completion_status": (
+        StructParam({"courseid": _REQUIRED_INT, "userid": _REQUIRED_INT}),
+        _get_completion_status,
+    ),
+    "core_course_get_courses_by_field": (
+        StructParam({"field": ScalarParam("alpha"), "value": ScalarParam("raw")}),
+        _get_courses_by_field,
+    ),
 }
 """The parameter schema and handler of each function."""

@@ -6,7 +6,7 @@ import sqlite3
 from datetime import UTC, date, datetime, time, timedelta
 from zoneinfo import ZoneInfo
 
-from shared.json_types import Json
+from shared.common.json_types import Json
 
 
 def save_values(db: sqlite3.Connection, user: int, values: list[dict[str, str]], zone: ZoneInfo) -> None:

@@ -81,7 +81,9 @@ async def _handle_call(moodle: SandboxMoodle, pairs: params.Pairs) -> Response:
     if writes and moodle.faults.invalid_responses:
         moodle.faults.invalid_responses -= 1
         return _error_response(invalid_response(), as_json=as_json)
-    return (_inject_response_fault(moodle) if writes else None) or (_json_response(result) if as_json else _xml_response(result))
+    return (_inject_response_fault(moodle) if writes else None) or (
+        _json_response(result) if as_json else _xml_response(result)
+    )
 
 
 def _error_response(error: MoodleError, *, as_json: bool) -> Response:

@@ -8,7 +8,7 @@ from typing import Final
 from sandbox.moodle import fields
 from sandbox.moodle.access import ALL_DETAILS, DETAILS, FULL_NAMES, IDENTITY, Caller
 from sandbox.moodle.errors import coding_error, invalid_parameter, key_already_set
-from shared.json_types import Json
+from shared.common.json_types import Json
 
 _REQUIRED_CAPABILITY: Final = {"username": ALL_DETAILS, "idnumber": ALL_DETAILS, "auth": ALL_DETAILS, "email": IDENTITY}
 _NAMES: Final = ("firstname", "lastname")
@@ -31,7 +31,9 @@ def get_users_by_field(db: sqlite3.Connection, caller: Caller, field: str, value
     return [
         format_user(db, caller, row)
         for row in rows
-        if str(row[field]) in search_values and (field == "id" or not row["deleted"]) and _can_search_by(caller, row, field)
+        if str(row[field]) in search_values
+        and (field == "id" or not row["deleted"])
+        and _can_search_by(caller, row, field)
     ]
 
 
@@ -51,7 +53,9 @@ def search_users(db: sqlite3.Connection, caller: Caller, criteria: list[Json]) -
         for key in keys
         if key not in _KEYS
     ]
-    tests = [_build_matcher(criterion["key"], criterion["value"]) for criterion in criteria if criterion["key"] in _KEYS]
+    tests = [
+        _build_matcher(criterion["key"], criterion["value"]) for criterion in criteria if criterion["key"] in _KEYS
+    ]
     rows = db.execute('select * from "user" where not deleted order by id').fetchall()
     users = [
         format_user(db, caller, row)
@@ -112,7 +116,9 @@ def format_user(db: sqlite3.Connection, caller: Caller, row: sqlite3.Row) -> Jso
 def site_info(db: sqlite3.Connection, caller: Caller) -> Json:
     """Return the site's description, which lists the service's functions but no capabilities."""
     row = db.execute('select * from "user" where id = ?', (caller.id,)).fetchone()
-    functions = [{"name": service["function"], "version": "2023100900"} for service in db.execute("select * from service")]
+    functions = [
+        {"name": service["function"], "version": "2023100900"} for service in db.execute("select * from service")
+    ]
     return {
         "sitename": "Invented Learning",
         "username": row["username"],

@@ -132,11 +132,18 @@ def _validate_scalar(kind: str, text: str) -> str | int:
     return text
 
 
-_CUSTOM = ListParam(StructParam({"type": ScalarParam("name", required=True), "value": ScalarParam("raw", required=True)}))
-_PREFERENCES = ListParam(StructParam({"type": ScalarParam("raw", required=True), "value": ScalarParam("raw", required=True)}))
+_CUSTOM = ListParam(
+    StructParam({"type": ScalarParam("name", required=True), "value": ScalarParam("raw", required=True)})
+)
+_PREFERENCES = ListParam(
+    StructParam({"type": ScalarParam("raw", required=True), "value": ScalarParam("raw", required=True)})
+)
 _OPTIONAL: Final[Mapping[str, Node]] = {
     **{name: ScalarParam("notags") for name in ("middlename", "alternatename", "city", "phone1", "phone2")},
-    **{name: ScalarParam("raw") for name in ("idnumber", "institution", "department", "address", "description", "timezone")},
+    **{
+        name: ScalarParam("raw")
+        for name in ("idnumber", "institution", "department", "address", "description", "timezone")
+    },
     "password": ScalarParam("raw"),
     "auth": ScalarParam("auth"),
     "country": ScalarParam("alpha"),
@@ -181,11 +188,14 @@ UPDATE: Final = StructParam(
         )
     }
 )
-BY_FIELD: Final = StructParam({"field": ScalarParam("alpha", required=True), "values": ListParam(ScalarParam("raw"), required=True)})
+BY_FIELD: Final = StructParam(
+    {"field": ScalarParam("alpha", required=True), "values": ListParam(ScalarParam("raw"), required=True)}
+)
 SEARCH: Final = StructParam(
     {
         "criteria": ListParam(
-            StructParam({"key": ScalarParam("alpha", required=True), "value": ScalarParam("raw", required=True)}), required=True
+            StructParam({"key": ScalarParam("alpha", required=True), "value": ScalarParam("raw", required=True)}),
+            required=True,
         )
     }
 )

@@ -8,10 +8,10 @@ from typing import Any, Final
 from sandbox.moodle import access
 from sandbox.moodle.access import Caller
 from sandbox.moodle.errors import MoodleError, invalid_parameter, no_permission
-from sandbox.moodle.params import Node, StructParam, ScalarParam
+from sandbox.moodle.params import Node, ScalarParam, StructParam
 from sandbox.moodle.ratings import FUNCTIONS as RATINGS
 from sandbox.moodle.ratings import GRADE, FunctionHandler, find_competency
-from shared.json_types import Json
+from shared.common.json_types import Json
 
 
 def _call_operation(db: sqlite3.Connection, caller: Caller, args: Json) -> str:
@@ -78,5 +78,7 @@ _OPERATIONS: Final[dict[str, Callable[[sqlite3.Connection, Caller, Json], Sequen
 
 _TEXT: Final = ScalarParam("raw", required=True)
 
-FUNCTIONS: Final[dict[str, tuple[Node, FunctionHandler]]] = {access.PLUGIN: (StructParam({"operation": _TEXT, "input": _TEXT}), _call_operation)}
+FUNCTIONS: Final[dict[str, tuple[Node, FunctionHandler]]] = {
+    access.PLUGIN: (StructParam({"operation": _TEXT, "input": _TEXT}), _call_operation)
+}
 """The parameter schema and handler of its function."""

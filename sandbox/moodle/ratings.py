@@ -9,8 +9,8 @@ from typing import Any, Final
 from sandbox.moodle import access
 from sandbox.moodle.access import Caller
 from sandbox.moodle.errors import invalid_parameter, invalid_persistent, no_permission, no_record
-from sandbox.moodle.params import ListParam, Node, StructParam, ScalarParam
-from shared.json_types import Json
+from sandbox.moodle.params import ListParam, Node, ScalarParam, StructParam
+from shared.common.json_types import Json
 
 FunctionHandler = Callable[[sqlite3.Connection, Caller, Json], Any]
 
@@ -93,7 +93,11 @@ def _grade_competency(db: sqlite3.Connection, caller: Caller, args: Json) -> Jso
         (rating["id"], args["grade"], args.get("note", ""), caller.now, caller.id),
     )
     evidence = db.execute("select * from evidence where id = ?", (cursor.lastrowid,)).fetchone()
-    return _format_evidence(evidence, values, caller) | {"usercompetencyid": rating["id"], "action": 3, "candelete": True}
+    return _format_evidence(evidence, values, caller) | {
+        "usercompetencyid": rating["id"],
+        "action": 3,
+        "candelete": True,
+    }
 
 
 def _require_competency_and_user(db: sqlite3.Connection, args: Json) -> sqlite3.Row:
@@ -170,7 +174,9 @@ def _delete_evidence(db: sqlite3.Connection, caller: Caller, args: Json) -> bool
 
 _REQUIRED_INT: Final = ScalarParam("int", required=True)
 _PAIR: Final[Mapping[str, Node]] = {"userid": _REQUIRED_INT, "competencyid": _REQUIRED_INT}
-_FILTERS: Final = ListParam(StructParam({"column": ScalarParam("name", required=True), "value": ScalarParam("raw", required=True)}))
+_FILTERS: Final = ListParam(
+    StructParam({"column": ScalarParam("name", required=True), "value": ScalarParam("raw", required=True)})
+)
 
 FUNCTIONS: Final[dict[str, tuple[Node, FunctionHandler]]] = {
     "core_competency_read_competency_framework": (StructParam({"id": _REQUIRED_INT}), _read_framework),

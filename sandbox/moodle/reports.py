@@ -16,9 +16,9 @@ from sandbox import database
 from sandbox.moodle import access
 from sandbox.moodle.access import Caller
 from sandbox.moodle.errors import invalid_parameter, no_record, report_refused
-from sandbox.moodle.params import Node, StructParam, ScalarParam
+from sandbox.moodle.params import Node, ScalarParam, StructParam
 from sandbox.moodle.ratings import format_user_date
-from shared.json_types import Json
+from shared.common.json_types import Json
 
 FunctionHandler = Callable[[sqlite3.Connection, Caller, Json], Any]
 
@@ -83,7 +83,9 @@ def _require_report(db: sqlite3.Connection, caller: Caller, report: int) -> sqli
 
 def _list_reports(db: sqlite3.Connection, caller: Caller, args: Json) -> Json:
     del args
-    rows = db.execute("select * from report order by id").fetchall() if caller.has_capability(access.REPORT_VIEW) else []
+    rows = (
+        db.execute("select * from report order by id").fetchall() if caller.has_capability(access.REPORT_VIEW) else []
+    )
     visible = [{"id": row["id"], "name": row["name"]} for row in rows if row["audience"] or caller.admin]
     return {"reports": visible, "warnings": []}
 
@@ -149,13 +151,18 @@ def _reset_filters(db: sqlite3.Connection, caller: Caller, args: Json) -> bool:
 _REQUIRED_INT: Final = ScalarParam("int", required=True)
 
 FUNCTIONS: Final[dict[str, tuple[Node, FunctionHandler]]] = {
-    "core_reportbuilder_list_reports": (StructParam({"page": ScalarParam("int"), "perpage": ScalarParam("int")}), _list_reports),
+    "core_reportbuilder_list_reports": (
+        StructParam({"page": ScalarParam("int"), "perpage": ScalarParam("int")}),
+        _list_reports,
+    ),
     "core_reportbuilder_retrieve_report": (
         StructParam({"reportid": _REQUIRED_INT, "page": ScalarParam("int"), "perpage": ScalarParam("int")}),
         _retrieve_report,
     ),
     "core_reportbuilder_set_filters": (
-        StructParam({"reportid": _REQUIRED_INT, "parameters": ScalarParam("raw"), "values": ScalarParam("raw", required=True)}),
+        StructParam(
+            {"reportid": _REQUIRED_INT, "parameters": ScalarParam("raw"), "values": ScalarParam("raw", required=True)}
+        ),
         _set_filters,
     ),
     "core_reportbuilder_filters_reset": (

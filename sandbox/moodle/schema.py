@@ -45,5 +45,7 @@ def seed_site(db: sqlite3.Connection) -> None:
         values = (name, name.title(), "Site", f"{name}@moodle.example", admin)
         db.execute('insert into "user" (username, firstname, lastname, email, admin) values (?, ?, ?, ?, ?)', values)
     db.execute("insert into token values (?, ?, 'valid')", (TOKEN, SERVICE_ACCOUNT))
-    db.executemany("insert into capability values (?, ?)", [(SERVICE_ACCOUNT, capability) for capability in CAPABILITIES])
+    db.executemany(
+        "insert into capability values (?, ?)", [(SERVICE_ACCOUNT, capability) for capability in CAPABILITIES]
+    )
     db.executemany("insert into service values (?)", [(function,) for function in FUNCTIONS])

@@ -23,7 +23,7 @@ from sandbox.moodle.params import Tree
 from sandbox.moodle.ratings import GRADE
 from sandbox.moodle.reports import Reports
 from sandbox.moodle.schema import SERVICE_ACCOUNT, TOKEN
-from shared.json_types import Json
+from shared.common.json_types import Json
 
 __all__ = ["SERVICE_ACCOUNT", "TOKEN", "InjectedFaults", "SandboxMoodle"]
 

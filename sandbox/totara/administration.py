@@ -12,8 +12,8 @@ from zoneinfo import ZoneInfo
 from sandbox import database
 from sandbox.totara import state
 from sandbox.totara.state import FieldType, TotaraSettings
-from shared.atomic_files import write_atomically
-from shared.json_types import Json
+from shared.common.atomic_files import write_atomically
+from shared.common.json_types import Json
 
 # The site's built-in accounts.
 BUILT_IN_USERS: Final = ("guest", "admin", "apiservice")

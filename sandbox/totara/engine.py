@@ -26,7 +26,7 @@ from graphql import (
 
 from sandbox.totara.schema import COUNTED, PLUGIN, ROOT_POINTS, SDL
 from sandbox.totara.state import TotaraSettings
-from shared.json_types import Json
+from shared.common.json_types import Json
 
 Resolver = Callable[..., Any]
 

@@ -9,7 +9,7 @@ from sandbox.totara import state
 from sandbox.totara.engine import RefusedError
 from sandbox.totara.state import TotaraSettings
 from sandbox.totara.users import resolve_user
-from shared.json_types import Json
+from shared.common.json_types import Json
 
 NO_JOB: Final = "Job assignment does not exist or you do not have permission to manage it."
 
@@ -86,7 +86,9 @@ def _resolve_item(db: sqlite3.Connection, kind: str, reference: Json | None) -> 
     return int(rows[0]["id"])
 
 
-def _resolve_manager(db: sqlite3.Connection, settings: TotaraSettings, reference: Json | None, userid: int) -> int | None:
+def _resolve_manager(
+    db: sqlite3.Connection, settings: TotaraSettings, reference: Json | None, userid: int
+) -> int | None:
     if reference is None:
         return None
     try:

@@ -16,11 +16,11 @@ from sandbox import database
 from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
 from sandbox.totara.certifications import upload
-from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.certifications.rules import METHODS, UnusableSettingsError, calculate_renewal
+from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.engine import RefusedError
 from sandbox.totara.state import TotaraSettings
-from shared.json_types import Json
+from shared.common.json_types import Json
 
 NAME: Final = "local_esrbridge"
 REFUSED: Final = (
@@ -95,7 +95,9 @@ class SandboxPlugin:
     def _accounts(self, input: Json) -> Json:  # noqa: A002 - the name in the schema
         emails = {item.lower() for item in input.get("emails") or []}
         names = {item.lower() for item in input.get("usernames") or []}
-        field_values = {item["shortname"]: {_normalise(value) for value in item["values"]} for item in input.get("fields") or []}
+        field_values = {
+            item["shortname"]: {_normalise(value) for value in item["values"]} for item in input.get("fields") or []
+        }
         items = []
         with database.transaction(self._path) as db:
             kinds = {name: item["datatype"] for name, item in state.get_field_definitions(db).items()}
@@ -111,7 +113,9 @@ class SandboxPlugin:
                     shown = {name: row[name] for name in ("idnumber", "username", "email", "firstname", "lastname")}
                     shown |= {"middlename": row["middlename"], "auth": row["auth"], "id": str(row["id"])}
                     shown |= {"suspended": bool(row["suspended"]), "hr_import": bool(row["totarasync"])}
-                    field_list = [{"shortname": key, "data": data, "data_type": kinds[key]} for key, data in fields.items()]
+                    field_list = [
+                        {"shortname": key, "data": data, "data_type": kinds[key]} for key, data in fields.items()
+                    ]
                     items.append(shown | {"fields": field_list})
         return {"items": items}
 
@@ -141,7 +145,9 @@ class SandboxPlugin:
                 self._report_change(key, row)
         for key, (_, row) in list(self._reported.items()):
             if key not in now and row["status"] not in ("history", "gone"):
-                self._report_change(key, row | {"status": "gone", "completed_at": "", "expires_on": "", "window_opens_on": ""})
+                self._report_change(
+                    key, row | {"status": "gone", "completed_at": "", "expires_on": "", "window_opens_on": ""}
+                )
 
     def _report_change(self, key: Key, row: Json) -> None:
         self._sequence += 1
@@ -190,10 +196,16 @@ class SandboxPlugin:
             return _outcome("refused", "date-in-future" if completed_at else "date-invalid")
         key = (user["id"], certifications[0]["id"])
         current = certs.get_record(db, *key)
-        if self._find_history(db, key, completed_at) or (current.has_dates and self._format_day(current.completed) == row["completed_on"]):
+        if self._find_history(db, key, completed_at) or (
+            current.has_dates and self._format_day(current.completed) == row["completed_on"]
+        ):
             return _outcome("held", expires=self._format_day(current.expires))
         due = current.due if current.state == certs.EXPIRED else 0
-        if code := "" if current.has_dates and current.completed > completed_at else self._check_certifiable(db, key[1], current, completed_at):
+        if (
+            code := ""
+            if current.has_dates and current.completed > completed_at
+            else self._check_certifiable(db, key[1], current, completed_at)
+        ):
             return _outcome("refused", code)
         self._import(db, user["username"], certifications[0]["idnumber"], row["completed_on"], self._format_day(due))
         now = certs.get_record(db, *key)
@@ -201,7 +213,9 @@ class SandboxPlugin:
             return _outcome("certified", expires=self._format_day(now.expires))
         return _outcome("history")
 
-    def _check_certifiable(self, db: sqlite3.Connection, certifid: int, current: certs.CertificationRecord, completed_at: int) -> str:
+    def _check_certifiable(
+        self, db: sqlite3.Connection, certifid: int, current: certs.CertificationRecord, completed_at: int
+    ) -> str:
         """Return the reason code if certifying on this date would do harm; otherwise an empty string."""
         terms = certs.get_terms(db, certifid, self._settings.zone)
         due = current.due if current.state == certs.EXPIRED else 0

@@ -14,11 +14,11 @@ from typing import Final
 from sandbox import database
 from sandbox.totara import jobs, users
 from sandbox.totara.certifications.lifecycle import TotaraCertifications
-from sandbox.totara.engine import GraphQlEngine, ComplexityMeter, RefusedError
+from sandbox.totara.engine import ComplexityMeter, GraphQlEngine, RefusedError
 from sandbox.totara.hr_import import task as totara_import
 from sandbox.totara.plugin import SandboxPlugin
 from sandbox.totara.state import TotaraSettings
-from shared.json_types import Json
+from shared.common.json_types import Json
 
 BAD_TOKEN: Final = "Missing, expired or invalid access token."  # noqa: S105 - a text
 NO_HEADER: Final = "The request did not contain the required Authorization header."

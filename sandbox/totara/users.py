@@ -11,9 +11,11 @@ from zoneinfo import ZoneInfo
 from sandbox.totara import state
 from sandbox.totara.engine import RefusedError
 from sandbox.totara.state import AUTHS, USER_COLUMNS, USER_LIMITS, TotaraSettings
-from shared.json_types import Json
+from shared.common.json_types import Json
 
-USER_NOT_FOUND: Final = "There was a problem finding a single user record match or you do not have sufficient capabilities."
+USER_NOT_FOUND: Final = (
+    "There was a problem finding a single user record match or you do not have sufficient capabilities."
+)
 SORT_COLUMNS: Final = ("id", "firstname", "lastname", "username", "timemodified")
 UNIQUE: Final = (
     ("username", "Username already exists"),
@@ -130,7 +132,9 @@ def _store_fields(db: sqlite3.Connection, settings: TotaraSettings, userid: int,
                 raise RefusedError("Can not delete the custom field value, as the value has not been set")
             state.put_field(db, userid, name, None)
             continue
-        data = _FIELD_CONVERTERS[field_definitions[name]["datatype"]](settings, name, item.get("data") or "", field_definitions[name])
+        data = _FIELD_CONVERTERS[field_definitions[name]["datatype"]](
+            settings, name, item.get("data") or "", field_definitions[name]
+        )
         if field_definitions[name]["forceunique"] and state.is_field_value_taken(db, name, data, userid):
             raise RefusedError(f"Custom field errors: \n{name}: This value has already been used.\n")
         state.put_field(db, userid, name, data)

@@ -6,12 +6,12 @@ from services.competency import queue, store, views
 from services.competency.comparison import store as comparisons
 from services.competency.mappings import versions
 from services.competency.mappings.commands import MappingCommands
+from shared.common.json_types import Json
 from shared.config.mappings import MappingSet, mappings_from_json
 from shared.contracts import competency, mappings
 from shared.contracts.base import Counts, Reason
 from shared.db.engine import TrustReader
-from shared.json_types import Json
-from shared.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle
 
 
 def make_router(reader: TrustReader, commands: MappingCommands) -> APIRouter:

@@ -8,9 +8,9 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.mappings.versions import BRIDGE_YAML
-from services.competency.uploads.verifier import NOT_SHOWN_WARNING, MAX_WRITE_ATTEMPTS
-from shared.attention.issues import Issue, IssueKind
+from services.competency.uploads.verifier import MAX_WRITE_ATTEMPTS, NOT_SHOWN_WARNING
 from shared.config import TrustConfig
+from shared.contracts.issues import Issue, IssueKind
 
 
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Issue]:

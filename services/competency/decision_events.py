@@ -80,7 +80,9 @@ def _build_mirror_event(
     )  # fmt: skip
 
 
-def _build_achievement_event(key: PersonKey, decision: Decision, revision: int, cause: Cause) -> events.AchievementEvent:
+def _build_achievement_event(
+    key: PersonKey, decision: Decision, revision: int, cause: Cause
+) -> events.AchievementEvent:
     fields: dict[str, Any] = {
         "vpd": key[0],
         "cause": cause,

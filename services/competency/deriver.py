@@ -9,17 +9,17 @@ from collections.abc import Mapping as Dictionary
 from typing import Final
 
 from services.competency import queue, store
-from services.competency.decision_events import publish_decision, line_outcome
 from services.competency.compliance import store as compliance
 from services.competency.compliance.holdings import compute_holdings
+from services.competency.decision_events import line_outcome, publish_decision
 from services.competency.domain import Catalogue, Decision, decide
 from services.competency.mappings import versions
-from services.competency.meaning.to_esr import WrittenByBridge
-from services.competency.store import StoredDecision, PersonKey
+from services.competency.store import PersonKey, StoredDecision
+from services.competency.translation.to_esr import WrittenByBridge
 from shared.accounting import Fate
-from shared.clock import Clock
+from shared.common.clock import Clock
 from shared.config import BridgeConfig
-from shared.config.mappings import MappingSet, mappings_from_json, mappings_from_config
+from shared.config.mappings import MappingSet, mappings_from_config, mappings_from_json
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork
 from shared.errors import DecisionError
@@ -57,7 +57,9 @@ class DecisionDeriver:
         """Return the mappings of a version. Raises DecisionError if it does not exist."""
         if number == versions.BRIDGE_YAML:
             configured = await versions.load_configured(uow.connection, [vpd])
-            return mappings_from_json(configured[vpd], stored=True) if vpd in configured else self.configured_mappings(vpd)
+            return (
+                mappings_from_json(configured[vpd], stored=True) if vpd in configured else self.configured_mappings(vpd)
+            )
         row = await versions.get_version(uow.connection, vpd, number)
         if row is None:
             raise DecisionError(f"there is no version {number} of the mappings")
@@ -100,7 +102,9 @@ class DecisionDeriver:
                     removed.append((key, decision))
                     if decision.verdict != "mirror" or decision.mirror_key not in mirrored:
                         removal_cause = _withdrawal_cause(decision, decided) or cause
-                        publish_decision(uow, key, None, decision, stored[identity].revision + 1, removal_cause, withdraws[key[0]])
+                        publish_decision(
+                            uow, key, None, decision, stored[identity].revision + 1, removal_cause, withdraws[key[0]]
+                        )
                     _supersede_parked_line(uow, key[0], decision)
         await store.save_decisions(uow.connection, changed)
         await store.mark_removed(uow.connection, removed)
@@ -117,7 +121,9 @@ def withdrawn_from_esr(stored: Dictionary[tuple[str, str], StoredDecision]) -> d
     """Return completions sent to ESR and later withdrawn by the LMS. ESR's copies came from the bridge."""
     removed = {identity: entry.decision for identity, entry in stored.items() if entry.decision.verdict == "removed"}
     return {
-        identity: entry for identity, entry in removed.items() if entry.source == "lms" and entry.competence_id and not entry.why
+        identity: entry
+        for identity, entry in removed.items()
+        if entry.source == "lms" and entry.competence_id and not entry.why
     }
 
 

@@ -12,24 +12,39 @@ from datetime import date, timedelta
 
 import msgspec
 
-from services.competency.meaning.catalogue import Catalogue, Definition
-from services.competency.meaning.decision import IGNORED_OUTCOMES, PARKED_OUTCOMES, PreviousDecisions, Decision, PersonState
-from services.competency.meaning.training_records import Completion, Element, ReportRow
-from services.competency.meaning.certification_status import certification_statuses
-from services.competency.meaning.to_esr import (
+from services.competency.translation.catalogue import Catalogue, Definition
+from services.competency.translation.certification_status import certification_statuses
+from services.competency.translation.decision import (
+    IGNORED_OUTCOMES,
+    PARKED_OUTCOMES,
+    Decision,
+    PersonState,
+    PreviousDecisions,
+)
+from services.competency.translation.to_esr import (
     NOTHING_WRITTEN,
-    WrittenByBridge,
     EsrAchievement,
+    WrittenByBridge,
     decide_completion,
     deduplicate_for_esr,
 )
-from services.competency.meaning.to_lms import Achievement, PersonContext, parse_achievement, decide_achievement
+from services.competency.translation.to_lms import Achievement, PersonContext, decide_achievement, parse_achievement
+from services.competency.translation.training_records import Completion, Element, ReportRow
 from shared.facts import Fact
 
 __all__ = [
-    "IGNORED_OUTCOMES", "PARKED_OUTCOMES", "Catalogue", "Completion", "Decision", "Definition", "Element", "PersonState", "ReportRow", "decide",
+    "IGNORED_OUTCOMES",
+    "PARKED_OUTCOMES",
+    "Catalogue",
+    "Completion",
+    "Decision",
+    "Definition",
+    "Element",
+    "PersonState",
+    "ReportRow",
+    "decide",
     "is_shown_in_lms",
-]  # fmt: skip
+]
 
 
 def decide(
@@ -60,8 +75,13 @@ def decide(
         for fact, completion in lms_facts.completions
         for decision in decide_completion(person, fact, completion, catalogue, in_esr, before, brought)
     ]
-    completion_decisions = deduplicate_for_esr(completion_decisions, before, catalogue.mapping_set.dates.same_within_days)
-    return {decision.identity: decision for decision in (*decided, *completion_decisions, *map(_withdrawn_decision, lms_facts.withdrawn))}
+    completion_decisions = deduplicate_for_esr(
+        completion_decisions, before, catalogue.mapping_set.dates.same_within_days
+    )
+    return {
+        decision.identity: decision
+        for decision in (*decided, *completion_decisions, *map(_withdrawn_decision, lms_facts.withdrawn))
+    }
 
 
 def is_shown_in_lms(facts: Iterable[Fact], decision: Decision, same_within_days: int) -> bool:
@@ -104,7 +124,9 @@ def _withdrawn_decision(entry: tuple[Fact, Completion]) -> Decision:
     return Decision("lms", completion.key, "withdrawn", fact.version, certification=certification)
 
 
-def _report_only_completions(rows: Iterable[tuple[Fact, ReportRow]], known_keys: set[str]) -> list[tuple[Fact, Completion]]:
+def _report_only_completions(
+    rows: Iterable[tuple[Fact, ReportRow]], known_keys: set[str]
+) -> list[tuple[Fact, Completion]]:
     """Return the completions found only in reports. The same completion may also arrive in a file."""
     completions: dict[str, tuple[Fact, Completion]] = {}
     for fact, row in sorted(rows, key=lambda pair: pair[0].version.order):

@@ -20,7 +20,9 @@ def filter_confirmations(received: Iterable[events.Event]) -> list[ConfirmationE
     return [event for event in received if isinstance(event, events.CompletionAnswer | events.ConfirmationOverdue)]
 
 
-async def save_confirmations(connection: AsyncConnection, confirmations: Sequence[ConfirmationEvent], now: datetime) -> None:
+async def save_confirmations(
+    connection: AsyncConnection, confirmations: Sequence[ConfirmationEvent], now: datetime
+) -> None:
     """Store confirmations. The highest revision wins in any order of arrival, and any reply replaces overdue."""
     newest: dict[tuple[str, str, int, str], ConfirmationEvent] = {}
     for event in confirmations:

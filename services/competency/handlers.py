@@ -9,24 +9,21 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Final
 
-from services.competency import esr_confirmations
-from services.competency import queue
-from services.competency import store
+from services.competency import esr_confirmations, queue, store
 from services.competency.comparison.comparer import FullFileComparer
 from services.competency.compliance import store as compliance
 from services.competency.deriver import NO_CAUSE, DecisionDeriver, Mappings
-from services.competency.mappings import lms_certifications
-from services.competency.mappings import versions
+from services.competency.mappings import lms_certifications, versions
 from services.competency.mappings.commands import MappingCommands
-from services.competency.meaning.catalogue import competence_names
 from services.competency.record_parsing import parse_deletion, parse_fact
 from services.competency.store import PersonKey
+from services.competency.translation.catalogue import competence_names
 from services.competency.uploads.verifier import UploadVerifier
 from shared import events, records
 from shared.accounting import Fate
 from shared.config import BridgeConfig
-from shared.db.facts import FactStore
 from shared.db.changed_facts import select_changed_facts
+from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause
 from shared.facts import Fact
@@ -66,7 +63,9 @@ class CompetencyHandlers:
                 uow.set_record_outcome(record.message, Fate.APPLIED)
             changed_facts = await select_changed_facts(uow.connection, self._work.ledger, batch, stored)
             mappings = await self.deriver.lock_mappings(uow, _trusts(batch))
-            await self.deriver.derive_people(uow, mappings, await self._find_affected_people(uow, mappings, batch, changed_facts))
+            await self.deriver.derive_people(
+                uow, mappings, await self._find_affected_people(uow, mappings, batch, changed_facts)
+            )
             for message, error in batch.faulty:
                 uow.dead_letter(message, RECORDS_QUEUE, error)
 
@@ -88,7 +87,9 @@ class CompetencyHandlers:
         async with self._work.unit() as uow:
             mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in people}) if people else {}
             await self.deriver.derive_people(uow, mappings, {key: event.cause for key, event in people.items()})
-            await esr_confirmations.save_confirmations(uow.connection, esr_confirmations.filter_confirmations(received), self._work.clock.now())
+            await esr_confirmations.save_confirmations(
+                uow.connection, esr_confirmations.filter_confirmations(received), self._work.clock.now()
+            )
             await self.uploads.on_events(uow, received)
             await self.comparer.on_events(uow, messages, received)
 
@@ -106,7 +107,11 @@ class CompetencyHandlers:
             configured = await self.mapping_commands.sync_configured(self._to_configure)
             self._to_configure.clear()
         async with self._work.reading() as connection:
-            trusts = [trust_vpd for trust_vpd in await versions.list_due_trusts(connection, self._work.clock.today()) if vpd in ("", trust_vpd)]
+            trusts = [
+                trust_vpd
+                for trust_vpd in await versions.list_due_trusts(connection, self._work.clock.today())
+                if vpd in ("", trust_vpd)
+            ]
             waiting = await queue.list_queued(connection, REDERIVE_BATCH_SIZE, vpd)
         for trust_vpd in trusts:
             await self.mapping_commands.activate_scheduled(trust_vpd)
@@ -139,7 +144,11 @@ class CompetencyHandlers:
             if fact.entity == "competence":
                 definitions[fact.vpd].append(record)
         for vpd, changed in definitions.items():
-            names = {value for definition in changed for value in (definition.fields["competence_id"], definition.fields["competence_name"])}
+            names = {
+                value
+                for definition in changed
+                for value in (definition.fields["competence_id"], definition.fields["competence_name"])
+            }
             certifications = [
                 row.certification for row in mappings[vpd].mappings if {row.competence_id, row.competence} & names
             ]

@@ -6,19 +6,19 @@ from services.competency import attention, handlers
 from services.competency.api import make_router
 from services.competency.compliance.api import add_compliance_routes
 from services.competency.handlers import CompetencyHandlers
-from services.competency.subject_access import PERSONAL_DATA
-from services.competency.schema import METADATA
 from services.competency.republish import build_publishers
-from shared.bundles import unchanged_filter
+from services.competency.schema import METADATA
+from services.competency.subject_access import PERSONAL_DATA
 from shared.messaging.consumer import Consumer
-from shared.nights import runner
-from shared.nights.tasks import create_new_day_task
-from shared.nights.runner import Scheduler
-from shared.subject_access import add_export_route
-from shared.retelling import republisher as retelling
-from shared.retelling.republisher import StateRepublisher
-from shared.service.component import Component, Context, BackgroundTask
-from shared.service.runtime import serve
+from shared.platform.bundles import unchanged_filter
+from shared.platform.republish import republisher as retelling
+from shared.platform.republish.republisher import StateRepublisher
+from shared.platform.scheduler import runner
+from shared.platform.scheduler.runner import Scheduler
+from shared.platform.scheduler.tasks import create_new_day_task
+from shared.platform.service.component import BackgroundTask, Component, Context
+from shared.platform.service.runtime import serve
+from shared.platform.subject_access import add_export_route
 
 NAME = "competency"
 
@@ -34,7 +34,12 @@ def build(context: Context) -> Component:
 
     give_up, lanes = context.work.dead_letter, context.lanes
     bundles = unchanged_filter.UnchangedRecordFilter(NAME, context.work)
-    scheduler = Scheduler(context.work, context.config.trusts, [create_new_day_task(competency.tick, context.work.prune_counters)], METADATA)
+    scheduler = Scheduler(
+        context.work,
+        context.config.trusts,
+        [create_new_day_task(competency.tick, context.work.prune_counters)],
+        METADATA,
+    )
     republisher = StateRepublisher(
         context.work,
         context.broker,

@@ -46,7 +46,11 @@ async def enqueue_people(connection: AsyncConnection, keys: Iterable[PersonKey])
 
 async def list_queued(connection: AsyncConnection, limit: int, vpd: str = "") -> list[PersonKey]:
     """Return queued people, of one trust or of all."""
-    query = select(REDERIVE_QUEUE.c.vpd, REDERIVE_QUEUE.c.person_id).order_by(REDERIVE_QUEUE.c.vpd, REDERIVE_QUEUE.c.person_id).limit(limit)
+    query = (
+        select(REDERIVE_QUEUE.c.vpd, REDERIVE_QUEUE.c.person_id)
+        .order_by(REDERIVE_QUEUE.c.vpd, REDERIVE_QUEUE.c.person_id)
+        .limit(limit)
+    )
     if vpd:
         query = query.where(REDERIVE_QUEUE.c.vpd == vpd)
     return [(row.vpd, row.person_id) for row in await connection.execute(query)]
@@ -104,7 +108,9 @@ _CLAIM: Final = text(
     "RETURNING a.vpd, a.person_id"
 )
 
-_INSERT_MISSING: Final = build_bulk_insert(UNMAPPED_COMPETENCES, ("vpd", "name"), on_conflict="ignore", returning=("vpd", "name"))
+_INSERT_MISSING: Final = build_bulk_insert(
+    UNMAPPED_COMPETENCES, ("vpd", "name"), on_conflict="ignore", returning=("vpd", "name")
+)
 
 _UNMAPPED: Final = text(
     "SELECT kind, name, competence_id, count(*) AS records, count(DISTINCT person_id) AS people FROM ("

@@ -9,12 +9,12 @@ from sqlalchemy import select, tuple_
 from services.competency.decision_events import publish_decision
 from services.competency.deriver import DecisionDeriver
 from services.competency.domain import Decision
-from services.competency.meaning.decision import Verdict
 from services.competency.schema import DECISIONS, METADATA
+from services.competency.translation.decision import Verdict
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import Cause
-from shared.retelling.outcomes import create_outcome_publisher
-from shared.retelling.republisher import StatePublisher
+from shared.platform.republish.outcomes import create_outcome_publisher
+from shared.platform.republish.republisher import StatePublisher
 
 _KEY: Final = (DECISIONS.c.person_id, DECISIONS.c.source, DECISIONS.c.key)
 

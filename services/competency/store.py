@@ -15,7 +15,7 @@ from shared.config.mappings import MappingSet
 from shared.db.bulk import build_bulk_insert
 from shared.events import Person
 
-__all__ = ["DECISIONS", "FACTS", "METADATA", "PEOPLE", "SCHEMA", "StoredDecision", "PersonKey"]
+__all__ = ["DECISIONS", "FACTS", "METADATA", "PEOPLE", "SCHEMA", "PersonKey", "StoredDecision"]
 
 PersonKey = tuple[str, str]
 """(trust, person ID)."""

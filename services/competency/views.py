@@ -13,7 +13,9 @@ async def list_definitions(connection: AsyncConnection, vpd: str) -> list[dict[s
     """Return ESR's definitions by name, with the CSTF details parsed from each name."""
     by_id = await store.load_definitions(connection, vpd)
     rows: list[dict[str, Any]] = []
-    for definition in sorted(by_id.values(), key=lambda definition: (definition.competence_name, definition.competence_id)):
+    for definition in sorted(
+        by_id.values(), key=lambda definition: (definition.competence_name, definition.competence_id)
+    ):
         skill = definition.skill
         rows.append(
             {

@@ -10,12 +10,12 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.confirmations import store
 from services.confirmations.ledger import completions as ledger
 from services.confirmations.ledger import stats
+from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.contracts import confirmations as contract
 from shared.contracts.base import Counts
 from shared.db.engine import TrustReader
-from shared.json_types import Json
-from shared.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle
 
 _FILTER_COLUMNS: Final = {
     "state": "state", "file": "sent_file", "reference": "reference", "person_id": "person_id", "key": "key",
@@ -63,7 +63,9 @@ def _add_totals(router: APIRouter, reader: TrustReader) -> None:
     async def list_sent_files(vpd: Vpd, query: contract.SentFileQuery) -> Json:
         """List completion files with their totals and open references, newest first."""
         async with _open_connection(reader, vpd) as connection:
-            files, cursor = await stats.list_sent_files(connection, vpd, query.after, query.limit, only=query.file or "")
+            files, cursor = await stats.list_sent_files(
+                connection, vpd, query.after, query.limit, only=query.file or ""
+            )
         return {"files": files, "next": cursor}
 
     @handle(router, contract.LIST_NIGHTS)

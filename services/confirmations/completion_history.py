@@ -28,7 +28,9 @@ async def save_history(connection: AsyncConnection, received: Sequence[events.Ev
     await _upsert_newest(connection, withdrawn, "withdrawn")
     await _upsert_newest(connection, withheld, "withheld")
     await insert_new(
-        connection, DIFFERENCES, [_difference_row(event) for event in received if isinstance(event, events.AchievementMissing)]
+        connection,
+        DIFFERENCES,
+        [_difference_row(event) for event in received if isinstance(event, events.AchievementMissing)],
     )
 
 
@@ -50,7 +52,9 @@ async def _upsert_newest(connection: AsyncConnection, rows: Sequence[Row], revis
     )
 
 
-def _key_columns(event: events.CertificationCompleted | events.CertificationWithdrawn | events.CompletionWithheld) -> Row:
+def _key_columns(
+    event: events.CertificationCompleted | events.CertificationWithdrawn | events.CompletionWithheld,
+) -> Row:
     return {"vpd": event.vpd, "person_id": event.person_id, "key": event.key}
 
 

@@ -6,7 +6,7 @@ after it. Deadlines are not stored, so a changed calendar also applies to files 
 
 from datetime import UTC, date, datetime, time, timedelta
 
-from shared.clock import LONDON
+from shared.common.clock import LONDON
 from shared.config import WEEKDAYS, FileCalendar
 
 

@@ -129,7 +129,9 @@ def parse_outcome(fields: CfdFields) -> ItemOutcome:
     return ItemOutcome("rejected", fields.message_code)
 
 
-def match_confirmations(items: Sequence[SentItem], confirmations: Sequence[RecordConfirmation], implied: ImpliedOutcome | None) -> MatchResult:
+def match_confirmations(
+    items: Sequence[SentItem], confirmations: Sequence[RecordConfirmation], implied: ImpliedOutcome | None
+) -> MatchResult:
     """Resolve the items of one reference in one file, given all confirmations of that reference and file."""
     result = MatchResult()
     matched: dict[int, list[RecordConfirmation]] = {item.position: [] for item in items}
@@ -146,14 +148,23 @@ def match_confirmations(items: Sequence[SentItem], confirmations: Sequence[Recor
 
 def files_naming_others(items: Sequence[SentItem], confirmations: Sequence[RecordConfirmation]) -> set[str]:
     """Return the confirmation files that name a different person under these items' reference."""
-    return {confirmation.version.file for confirmation in confirmations if not confirmation.void and not _items_for_person(items, confirmation)}
+    return {
+        confirmation.version.file
+        for confirmation in confirmations
+        if not confirmation.void and not _items_for_person(items, confirmation)
+    }
 
 
 def _items_for_person(items: Sequence[SentItem], confirmation: RecordConfirmation) -> list[SentItem]:
     return [item for item in items if not confirmation.person_id or confirmation.person_id == item.person_id]
 
 
-def _match(items: Sequence[SentItem], confirmation: RecordConfirmation, matched: Mapping[int, list[RecordConfirmation]], result: MatchResult) -> None:
+def _match(
+    items: Sequence[SentItem],
+    confirmation: RecordConfirmation,
+    matched: Mapping[int, list[RecordConfirmation]],
+    result: MatchResult,
+) -> None:
     person_items = _items_for_person(items, confirmation)
     typed = [item for item in person_items if confirmation.record_type in ("", item.record_type)]
     if not typed:
@@ -167,7 +178,9 @@ def _match(items: Sequence[SentItem], confirmation: RecordConfirmation, matched:
     matched[item.position].append(confirmation)
 
 
-def _resolve_item(item: SentItem, confirmations: Sequence[RecordConfirmation], implied: ImpliedOutcome | None, result: MatchResult) -> SentItem:
+def _resolve_item(
+    item: SentItem, confirmations: Sequence[RecordConfirmation], implied: ImpliedOutcome | None, result: MatchResult
+) -> SentItem:
     if not confirmations:
         # A resolved item never reopens, even if the profile has changed since.
         return replace(item, outcome=implied.outcome, version=implied.version, own=False) if implied else item

@@ -8,13 +8,13 @@ from typing import Final
 from sqlalchemy import Table
 
 from services.confirmations import intake
+from services.confirmations.completion_history import save_history
 from services.confirmations.domain import ConfirmationDetail
 from services.confirmations.intake import CMC_STREAM, Row
-from services.confirmations.completion_history import save_history
 from services.confirmations.locks import FileKey
+from services.confirmations.matching.anomalies import ReferenceKey
+from services.confirmations.matching.matcher import ConfirmationMatcher, LinesByFile
 from services.confirmations.metrics import count_refusals
-from services.confirmations.settling.matcher import LinesByFile, ConfirmationMatcher
-from services.confirmations.settling.anomalies import ReferenceKey
 from shared import events, records
 from shared.codes import MessageCode
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -56,9 +56,17 @@ class ConfirmationHandlers:
 
     async def on_events(self, messages: Sequence[Message]) -> None:
         """Store sent items and other events, then match the items to confirmations that arrived first."""
-        received = [(events.decode(message.type, message.body), self._published_at(message)) for message in messages if message.type in events.TYPES]
+        received = [
+            (events.decode(message.type, message.body), self._published_at(message))
+            for message in messages
+            if message.type in events.TYPES
+        ]
         sent = [(event, published_at) for event, published_at in received if isinstance(event, events.CompletionSent)]
-        completed = [event for event, _ in received if isinstance(event, events.FileCompleted) and event.cause.stream == CMC_STREAM]
+        completed = [
+            event
+            for event, _ in received
+            if isinstance(event, events.FileCompleted) and event.cause.stream == CMC_STREAM
+        ]
         async with self._work.engine.begin() as connection:
             await intake.mark_files_complete(connection, completed)
             await intake.save_items(connection, sent)
@@ -79,7 +87,10 @@ class ConfirmationHandlers:
                 attribution = await self._matcher.match_lines(uow, remaining, first=first)
             count_refusals(uow.messages, self._work.metrics)
             files |= attribution.files
-            remaining, first = {key: file_lines for key, file_lines in remaining.items() if key in attribution.more}, False
+            remaining, first = (
+                {key: file_lines for key, file_lines in remaining.items() if key in attribution.more},
+                False,
+            )
         await self._matcher.apply_file_outcomes(files)
 
     def _published_at(self, message: Message) -> datetime:

@@ -13,11 +13,11 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations import locks
-from services.confirmations.domain import ItemKey, CfdFields, CfhFields
+from services.confirmations.domain import CfdFields, CfhFields, ItemKey
 from services.confirmations.schema import ANSWERS, CMC_FILES, FILE_ANSWERS, ITEMS
 from shared import events, records
-from shared.clock import LONDON
 from shared.codes import MessageCode
+from shared.common.clock import LONDON
 from shared.errors import RecordError
 from shared.records import Record
 
@@ -79,7 +79,9 @@ async def mark_files_complete(connection: AsyncConnection, completed: Sequence[e
     }  # fmt: skip
     if rows:
         statement = insert(CMC_FILES).values([rows[key] for key in sorted(rows)])
-        await connection.execute(statement.on_conflict_do_update(index_elements=["vpd", "file"], set_={"complete": True}))
+        await connection.execute(
+            statement.on_conflict_do_update(index_elements=["vpd", "file"], set_={"complete": True})
+        )
 
 
 async def save_items(connection: AsyncConnection, sent: Iterable[tuple[events.CompletionSent, datetime]]) -> None:

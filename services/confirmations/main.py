@@ -1,26 +1,25 @@
 """Wiring of ``confirmations``: run with ``python -m services.confirmations.main``."""
 
-from services.confirmations import handlers
-from services.confirmations import scheduled_tasks
+from services.confirmations import handlers, scheduled_tasks
 from services.confirmations.api import make_router
 from services.confirmations.domain import ConfirmationDetail
 from services.confirmations.handlers import ConfirmationHandlers
 from services.confirmations.ledger import attention
-from services.confirmations.subject_access import PERSONAL_DATA
-from services.confirmations.schema import METADATA
-from services.confirmations.republish import PUBLISHERS
 from services.confirmations.monitor import ConfirmationMonitor
+from services.confirmations.republish import PUBLISHERS
+from services.confirmations.schema import METADATA
+from services.confirmations.subject_access import PERSONAL_DATA
 from shared.config import TrustConfig
+from shared.config.trust_profiles import load_profiles
 from shared.esr.profile import Profile
 from shared.messaging.consumer import Consumer
-from shared.nights import runner
-from shared.nights.runner import Scheduler
-from shared.subject_access import add_export_route
-from shared.trust_profiles import load_profiles
-from shared.retelling import republisher as retelling
-from shared.retelling.republisher import StateRepublisher
-from shared.service.component import Component, Context, BackgroundTask
-from shared.service.runtime import serve
+from shared.platform.republish import republisher as retelling
+from shared.platform.republish.republisher import StateRepublisher
+from shared.platform.scheduler import runner
+from shared.platform.scheduler.runner import Scheduler
+from shared.platform.service.component import BackgroundTask, Component, Context
+from shared.platform.service.runtime import serve
+from shared.platform.subject_access import add_export_route
 
 NAME = "confirmations"
 
@@ -47,7 +46,9 @@ def build(context: Context) -> Component:
         nights=scheduler,
         retelling=republisher,
         attention=attention.find_issues,
-        build_router=lambda: add_export_route(make_router(context.reader, context.config), NAME, context.reader, PERSONAL_DATA),
+        build_router=lambda: add_export_route(
+            make_router(context.reader, context.config), NAME, context.reader, PERSONAL_DATA
+        ),
     )
 
 

@@ -4,8 +4,8 @@ from collections.abc import Iterable
 from typing import Final
 
 from shared import events
+from shared.common.metrics.registry import Metrics
 from shared.messaging.message import Message
-from shared.metrics.registry import Metrics
 
 _REJECTED: Final = events.NAMES[events.CompletionRejected]
 

@@ -16,9 +16,9 @@ from services.confirmations.intake import CMC_STREAM
 from services.confirmations.ledger import stats
 from services.confirmations.schema import ITEMS
 from shared import events
+from shared.common.metrics.registry import Metrics
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
-from shared.metrics.registry import Metrics
 
 BATCH_SIZE: Final = 500
 """Events published in one transaction."""
@@ -85,7 +85,10 @@ class ConfirmationMonitor:
         """Record confirmations that still match nothing, then publish every unresolved, unpublished anomaly."""
         limits = {"patience": self._grace_seconds, "most": BATCH_SIZE}
         async with self._work.unit() as uow:
-            results = [await uow.connection.execute(statement, limits) for statement in (_FLAG_UNMATCHED_HEADERS, _FLAG_UNMATCHED_RECORDS)]
+            results = [
+                await uow.connection.execute(statement, limits)
+                for statement in (_FLAG_UNMATCHED_HEADERS, _FLAG_UNMATCHED_RECORDS)
+            ]
             rows = list(await uow.connection.execute(_CLAIM_UNPUBLISHED, limits))
             for row in rows:
                 _emit_unmatched(uow, row)

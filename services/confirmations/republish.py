@@ -4,12 +4,12 @@ from typing import Final
 
 from sqlalchemy import select, tuple_, update
 
+from services.confirmations.matching.matcher import publish_file_outcome, publish_item_outcome
+from services.confirmations.matching.queries import row_to_item
 from services.confirmations.schema import FILE_ANSWERS, ITEMS, METADATA
-from services.confirmations.settling.matcher import publish_item_outcome, publish_file_outcome
-from services.confirmations.settling.queries import row_to_item
 from shared.db.unit_of_work import UnitOfWork
-from shared.retelling.outcomes import create_outcome_publisher
-from shared.retelling.republisher import StatePublisher
+from shared.platform.republish.outcomes import create_outcome_publisher
+from shared.platform.republish.republisher import StatePublisher
 
 _CURSOR_SEPARATOR: Final = "\x1f"
 

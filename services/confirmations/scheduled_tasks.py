@@ -4,8 +4,8 @@ from collections.abc import Mapping
 
 from services.confirmations.monitor import ConfirmationMonitor
 from shared.config import TrustConfig
-from shared.nights.tasks import ScheduledTask, StepRun
-from shared.nights.schedule import Step
+from shared.platform.scheduler.schedule import Step
+from shared.platform.scheduler.tasks import ScheduledTask, StepRun
 
 
 def overdue_check_step(trust: TrustConfig) -> Step:

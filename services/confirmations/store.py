@@ -17,16 +17,16 @@ from services.confirmations.schema import ITEMS, METADATA, SCHEMA
 
 __all__: Final = (
     "ITEMS",
-    "METADATA",
     "MAX_PAGE_ROWS",
+    "METADATA",
     "SCHEMA",
     "attention_counts",
     "count_by_state",
     "count_refused",
     "count_unmatched",
     "list_items",
-    "summarise_open",
     "page_items",
+    "summarise_open",
 )
 
 

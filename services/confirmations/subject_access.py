@@ -6,7 +6,13 @@ from typing import Final
 from sqlalchemy import ColumnElement, Table, select
 
 from services.confirmations.schema import ANSWERS, COMPLETIONS, DIFFERENCES, FINDINGS, ITEMS
-from shared.subject_access import KEPT_INDEFINITELY, KEPT_WHILE_CURRENT, PersonalDataTable, DataSubject, by_person
+from shared.platform.subject_access import (
+    KEPT_INDEFINITELY,
+    KEPT_WHILE_CURRENT,
+    DataSubject,
+    PersonalDataTable,
+    by_person,
+)
 
 
 def _by_reference(table: Table) -> Callable[[DataSubject], ColumnElement[bool]]:

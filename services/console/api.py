@@ -10,19 +10,24 @@ from services.console import audit, store
 from services.console.dead_letters import actions
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.age import AgeMonitor
-from services.console.dead_letters.validation import RecordValidator
 from services.console.dead_letters.grouping import list_groups_by_cause
 from services.console.dead_letters.search import Search, Selection, list_page
+from services.console.dead_letters.validation import RecordValidator
 from services.console.dead_letters.views import to_edit_history
+from shared.common.json_types import Json
 from shared.contracts import dead_letters as contract
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.json_types import Json
-from shared.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle
 
 
-def make_router(reader: TrustReader, work: UnitOfWorkFactory, schemas: RecordValidator | None = None, watch: AgeMonitor | None = None) -> APIRouter:
+def make_router(
+    reader: TrustReader,
+    work: UnitOfWorkFactory,
+    schemas: RecordValidator | None = None,
+    watch: AgeMonitor | None = None,
+) -> APIRouter:
     """Return the routes. Those of bulk replays and discards are in ``runs.api``."""
     router = APIRouter(tags=["dead letters"], dependencies=[Depends(reject_nul_characters)])
     schemas = schemas or RecordValidator()
@@ -78,7 +83,9 @@ def _add_bulk_actions(router: APIRouter, work: UnitOfWorkFactory, schemas: Recor
     async def hold_letters(vpd: Vpd, body: contract.HoldRequest) -> Json:
         """Prevent replays until a given time, or end the hold."""
         until = body.until.astimezone(UTC) if body.until else None
-        return {"letters": await DeadLetterCommands(work, body.who, schemas).hold(vpd, to_selection(body), until, body.why)}
+        return {
+            "letters": await DeadLetterCommands(work, body.who, schemas).hold(vpd, to_selection(body), until, body.why)
+        }
 
     @handle(router, contract.ADD_NOTE)
     async def add_note(vpd: Vpd, body: contract.LetterSelection) -> Json:
@@ -88,7 +95,11 @@ def _add_bulk_actions(router: APIRouter, work: UnitOfWorkFactory, schemas: Recor
     @handle(router, contract.LINK_TICKET)
     async def link_ticket(vpd: Vpd, body: contract.LinkRequest) -> Json:
         """Link dead letters to a ticket."""
-        return {"letters": await DeadLetterCommands(work, body.who, schemas).link(vpd, to_selection(body), body.ticket, body.why)}
+        return {
+            "letters": await DeadLetterCommands(work, body.who, schemas).link(
+                vpd, to_selection(body), body.ticket, body.why
+            )
+        }
 
 
 def _add_letter(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory, schemas: RecordValidator) -> None:
@@ -138,7 +149,9 @@ def _add_letter(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory,
     @handle(router, contract.EDIT_AND_REPLAY_LETTER)
     async def edit_and_replay_letter(vpd: Vpd, letter: LetterId, body: contract.EditRequest) -> Json:
         """Edit and replay in one step. Neither happens if the record would still be invalid."""
-        return await DeadLetterCommands(work, body.who, schemas).edit_and_replay(vpd, letter, body.columns, body.why, body.edits)
+        return await DeadLetterCommands(work, body.who, schemas).edit_and_replay(
+            vpd, letter, body.columns, body.why, body.edits
+        )
 
 
 def _create_id_resolver(reader: TrustReader) -> Callable[[str, str], Awaitable[str]]:

@@ -7,10 +7,10 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.notices.health import failing_channels
-from shared.attention.issues import Issue, IssueKind
+from services.console.notifications.health import failing_channels
 from shared.config import TrustConfig
-from shared.service.component import IssueReader, Context
+from shared.contracts.issues import Issue, IssueKind
+from shared.platform.service.component import Context, IssueReader
 
 MAX_COUNTED: Final = 10_000
 """The count of a trust's dead letters stops here, because a higher number would not change what to do."""
@@ -28,7 +28,9 @@ def create_issue_check(get_errors: SettingsErrors, unserved: Callable[[], Sequen
 
     async def check(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
         errors = get_errors()
-        invalid = [Issue(trust.vpd, IssueKind.SETTINGS, len(errors[trust.vpd])) for trust in trusts if trust.vpd in errors]
+        invalid = [
+            Issue(trust.vpd, IssueKind.SETTINGS, len(errors[trust.vpd])) for trust in trusts if trust.vpd in errors
+        ]
         return [*await list_issues(connection, trusts, now), *invalid, *unserved()]
 
     return check

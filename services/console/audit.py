@@ -10,8 +10,8 @@ from sqlalchemy import select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import ACTIONS
-from shared.service.credentials import describe_credential, get_credential
-from shared.service.request_context import get_display_name
+from shared.common.credentials import describe_credential, get_credential
+from shared.common.request_context import get_display_name
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +27,9 @@ class DeadLetterAction:
     after: Mapping[str, Any] = field(default_factory=dict)
 
 
-async def record_actions(connection: AsyncConnection, vpd: str, now: datetime, entries: Sequence[tuple[str, DeadLetterAction]]) -> None:
+async def record_actions(
+    connection: AsyncConnection, vpd: str, now: datetime, entries: Sequence[tuple[str, DeadLetterAction]]
+) -> None:
     """Store actions, each with its dead letter's id. An empty id means a bulk operation as a whole."""
     if entries:
         params = {

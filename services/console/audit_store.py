@@ -7,10 +7,10 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
-from services.console.search_hashes import hash_staff_number
 from services.console.schema import AUDIT_EVENTS
-from shared.audit import AuditEntry, append_outcome
+from services.console.search_hashes import hash_staff_number
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.messaging.audit import AuditEntry, append_outcome
 from shared.messaging.message import Message
 
 

@@ -13,9 +13,9 @@ from sqlalchemy.dialects.postgresql import JSONB
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import ACTIONS, AUDIT_EVENTS
-from shared.audit import parse_outcome
+from shared.common.credentials import describe_credential
 from shared.db.engine import TrustReader
-from shared.service.credentials import describe_credential
+from shared.messaging.audit import parse_outcome
 
 Source = Literal["letters", "pages"]
 
@@ -69,7 +69,11 @@ async def list_entries(
     ``plan`` (0: none), ``columns`` (names, never values), ``why``, ``before``, ``after``, ``credential``,
     ``self_declared``, ``display_name``, ``outcome``.
     """
-    queries = [_build_source_query(source, vpd, filters, before, limit) for source in _SOURCES if filters.source in (None, source)]
+    queries = [
+        _build_source_query(source, vpd, filters, before, limit)
+        for source in _SOURCES
+        if filters.source in (None, source)
+    ]
     combined = union_all(*(query.subquery().select() for query in queries)).subquery()
     order = (combined.c.at.desc(), combined.c.source.desc(), combined.c.number.desc())
     rows = await connection.execute(select(combined).order_by(*order).limit(limit))
@@ -100,7 +104,10 @@ _EMPTY_JSON: Final = cast(literal("{}"), JSONB)
 
 _OWN: Final = AUDIT_EVENTS.alias("own")
 _HAS_CONSOLE_ENTRY: Final = exists().where(
-    _OWN.c.vpd == AUDIT_EVENTS.c.vpd, _OWN.c.request_id == AUDIT_EVENTS.c.request_id, _OWN.c.request_id != "", _OWN.c.service == ""
+    _OWN.c.vpd == AUDIT_EVENTS.c.vpd,
+    _OWN.c.request_id == AUDIT_EVENTS.c.request_id,
+    _OWN.c.request_id != "",
+    _OWN.c.service == "",
 )
 """The console recorded the request that caused a service's entry. Its entry is shown, because it verified the name."""
 
@@ -144,7 +151,9 @@ _SOURCES: Final[dict[Source, tuple[Any, Any]]] = {
 }
 
 
-def _build_source_query(source: Source, vpd: str, filters: AuditFilter, before: AuditCursor | None, limit: int) -> Select[Any]:
+def _build_source_query(
+    source: Source, vpd: str, filters: AuditFilter, before: AuditCursor | None, limit: int
+) -> Select[Any]:
     table, columns = _SOURCES[source]
     action, about = (table.c.action, table.c.letter) if source == "letters" else (table.c.deed, table.c.subject)
     query = select(*columns).where(table.c.vpd == vpd)

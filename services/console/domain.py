@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, Literal
 
-from shared.choices import DeadLetterState
+from shared.contracts.choices import DeadLetterState
 from shared.errors import DecisionError
 
 OperationKind = Literal["replay", "discard"]

@@ -7,10 +7,10 @@ import msgspec
 import structlog
 
 from services.console import store
-from services.console.dead_letters.validation import RecordValidator
 from services.console.dead_letters.intake import store_letters
-from shared import outcomes
+from services.console.dead_letters.validation import RecordValidator
 from shared.accounting import Fate, LineFate
+from shared.contracts import outcomes
 from shared.db.ledger import FileKey
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.message import Message, derived_id

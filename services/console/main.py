@@ -11,26 +11,26 @@ from services.console.audit_store import AuditStore
 from services.console.dead_letters.age import AgeMonitor
 from services.console.dead_letters.validation import RecordValidator
 from services.console.handlers import ConsoleHandlers
+from services.console.issues import acknowledgements
+from services.console.issues.api import make_attention_router
 from services.console.limits import DeadLetterLimits
-from services.console.needs import acknowledgements
-from services.console.needs.api import make_attention_router
-from services.console.notices import notifier
-from services.console.notices.api import make_notifications_router
-from services.console.notices.notifier import Notifier
+from services.console.notifications import notifier
+from services.console.notifications.api import make_notifications_router
+from services.console.notifications.notifier import Notifier
 from services.console.peers import create_peer_client
-from services.console.subject_access_api import make_person_router
 from services.console.resync_api import make_full_resync_router
 from services.console.runs import lost_replays
 from services.console.runs.api import make_runs_router
 from services.console.runs.planning import BulkPlanner
 from services.console.runs.running import BulkRunner
+from services.console.subject_access_api import make_person_router
 from services.console.web.wiring import build_api_guard, build_pages
-from shared.audit import AUDIT_QUEUE
+from shared.messaging.audit import AUDIT_QUEUE
 from shared.messaging.consumer import Consumer
 from shared.messaging.topology import QUEUES
 from shared.network.service_client import ServiceClient
-from shared.service.component import IssueReader, Component, Context, BackgroundTask
-from shared.service.runtime import serve
+from shared.platform.service.component import BackgroundTask, Component, Context, IssueReader
+from shared.platform.service.runtime import serve
 
 NAME = "console"
 
@@ -47,12 +47,16 @@ def build(context: Context) -> Component:
     runner = BulkRunner(context.work, planner)
     vpds = [trust.vpd for trust in context.config.trusts]
     watch = AgeMonitor(context.work, vpds, limits)
-    letters = [Consumer(context.broker, queue.dead, console.on_dead_letters, console.fail_unstorable) for queue in QUEUES]
+    letters = [
+        Consumer(context.broker, queue.dead, console.on_dead_letters, console.fail_unstorable) for queue in QUEUES
+    ]
 
     def closing_wait() -> float:
         return handlers.REPLAY_OUTCOME_BATCH_SECONDS if runner.is_active else handlers.OUTCOME_BATCH_SECONDS
 
-    closing = Consumer(context.broker, handlers.OUTCOMES_QUEUE, console.on_outcomes, console.fail_unstorable, wait=closing_wait)
+    closing = Consumer(
+        context.broker, handlers.OUTCOMES_QUEUE, console.on_outcomes, console.fail_unstorable, wait=closing_wait
+    )
     return Component(
         name=NAME,
         work=context.work,
@@ -63,7 +67,9 @@ def build(context: Context) -> Component:
         ),
         jobs=(
             BackgroundTask("replays", runner.run, prompt=True),
-            BackgroundTask(lost_replays.JOB, lost_replays.LostReplayResender(context.work, context.broker, vpds).run, seldom=True),
+            BackgroundTask(
+                lost_replays.JOB, lost_replays.LostReplayResender(context.work, context.broker, vpds).run, seldom=True
+            ),
             BackgroundTask("dead-letter-age", watch.run, seldom=True),
             BackgroundTask("describe", console.backfill, seldom=True),
             BackgroundTask("carry-over", _repeat_until_done(context.broker.carry_over)),

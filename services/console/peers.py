@@ -3,7 +3,7 @@
 from typing import Final
 
 from shared.network.service_client import ServiceClient
-from shared.service.component import Context
+from shared.platform.service.component import Context
 
 SERVICES: Final = ("ingest", "people", "competency", "outbound", "confirmations")
 """The other services, in the order in which data passes through them."""

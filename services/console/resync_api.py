@@ -10,7 +10,7 @@ from shared.contracts import common
 from shared.contracts import console as contract
 from shared.contracts.base import Reason
 from shared.network.service_client import ServiceClient, ServiceError
-from shared.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle
 
 
 def make_full_resync_router(client: ServiceClient) -> APIRouter:

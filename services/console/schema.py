@@ -19,8 +19,8 @@ from sqlalchemy import (
 )
 from sqlalchemy.dialects.postgresql import ARRAY, JSONB
 
-from services.console.needs import schema as needs
-from services.console.notices import schema as notices
+from services.console.issues import schema as needs
+from services.console.notifications import schema as notices
 from services.console.web import schema as web
 from shared.db import tables
 
@@ -70,7 +70,9 @@ LETTERS: Final = Table(
     Index("dead_letters_by_line", "vpd", "file", "line"),
     Index("dead_letters_by_place", "vpd", "state", "file_no", "line", "id", postgresql_include=INCLUDED_COLUMNS),
     Index("dead_letters_by_age", "vpd", "state", "first_at", "id", postgresql_include=INCLUDED_COLUMNS),
-    Index("dead_letters_by_cause", "vpd", "state", "cause", "file_no", "line", "id", postgresql_include=INCLUDED_COLUMNS),
+    Index(
+        "dead_letters_by_cause", "vpd", "state", "cause", "file_no", "line", "id", postgresql_include=INCLUDED_COLUMNS
+    ),
     Index("dead_letters_by_cause_age", "vpd", "state", "cause", "first_at", "id", postgresql_include=INCLUDED_COLUMNS),
     Index(
         "dead_letters_by_assignee",

@@ -11,8 +11,8 @@ from sqlalchemy.dialects.postgresql import insert as upsert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.dead_letters.validation import RecordValidator
-from services.console.search_hashes import SearchHashes, compute_search_hashes, generate_key
 from services.console.schema import ACTIONS, EDITS, ITEMS, KEYS, LETTERS, METADATA, SCHEMA, STAFF
+from services.console.search_hashes import SearchHashes, compute_search_hashes, generate_key
 from shared.accounting import LineFate
 from shared.db.bulk import build_bulk_insert
 from shared.db.ledger import FileKey
@@ -55,7 +55,9 @@ async def lock_letters(
 ) -> dict[str, AnyRow]:
     """Lock dead letters in id order, as everywhere, and return the given columns by id."""
     requested = func.unnest(cast(sorted(letters), ARRAY(Text))).table_valued("id").render_derived(name="given")
-    each = select(*columns).where(LETTERS.c.vpd == vpd, LETTERS.c.id == requested.c.id).with_for_update().lateral("each")
+    each = (
+        select(*columns).where(LETTERS.c.vpd == vpd, LETTERS.c.id == requested.c.id).with_for_update().lateral("each")
+    )
     return {row.id: row for row in await connection.execute(select(each).select_from(requested.join(each, true())))}
 
 
@@ -69,7 +71,9 @@ async def find_by_prefix(connection: AsyncConnection, vpd: str, letter: str) -> 
     return rows[:1] if rows and rows[0].id == letter else rows
 
 
-async def list_letters(connection: AsyncConnection, vpd: str, *, state: str = "open", code: str = "") -> Sequence[AnyRow]:
+async def list_letters(
+    connection: AsyncConnection, vpd: str, *, state: str = "open", code: str = ""
+) -> Sequence[AnyRow]:
     """Return all of a trust's dead letters in one state, oldest file and line first; for pages see ``search``."""
     query = select(LETTERS).where(LETTERS.c.vpd == vpd, LETTERS.c.state == state)
     if code:
@@ -89,7 +93,9 @@ def match_ids(vpd: str, letters: Iterable[str]) -> TextClause:
     return _MATCH_IDS.bindparams(vpd=vpd, letters=list(letters))
 
 
-async def update_letters(connection: AsyncConnection, vpd: str, letters: Sequence[str], values: Mapping[str, Any]) -> None:
+async def update_letters(
+    connection: AsyncConnection, vpd: str, letters: Sequence[str], values: Mapping[str, Any]
+) -> None:
     """Change letters; the caller holds their locks."""
     await connection.execute(update(LETTERS).where(match_ids(vpd, letters)).values(values))
 
@@ -144,7 +150,9 @@ async def lock_for_outcomes(
     return (await connection.execute(_LOCKED, params)).all()
 
 
-async def resolve_letters(connection: AsyncConnection, resolved: Sequence[tuple[str, str, LineFate]], now: datetime) -> None:
+async def resolve_letters(
+    connection: AsyncConnection, resolved: Sequence[tuple[str, str, LineFate]], now: datetime
+) -> None:
     """Resolve dead letters, given as ``(trust, id, outcome)``. The caller holds their locks."""
     by_outcome = defaultdict(list)
     for vpd, letter, fate in resolved:
@@ -160,7 +168,9 @@ async def backfill_causes(connection: AsyncConnection, schemas: RecordValidator,
     rows = (await connection.execute(_UNDESCRIBED, {"rows": limit})).all()
     for row in rows:
         message = decode_current(row)
-        hashes = compute_search_hashes(await get_or_create_staff_key(connection, row.vpd), message, schemas.get_key_columns(message))
+        hashes = compute_search_hashes(
+            await get_or_create_staff_key(connection, row.vpd), message, schemas.get_key_columns(message)
+        )
         cause = make_cause(row.code, row.queue, row.type)
         values = {"cause": cause, "staff": list(hashes.staff), "subject": hashes.subject}
         await update_letters(connection, row.vpd, [row.id], values)
@@ -213,7 +223,9 @@ _MATCH_BY_CTID: Final = (
     "CROSS JOIN LATERAL (SELECT ctid FROM {0} WHERE vpd = :vpd AND {1} OFFSET 0) AS e))"
 )
 _MATCH_IDS: Final = text(_MATCH_BY_CTID.format(LETTERS.fullname, "id = t.letter"))
-_MATCH_SENT_ITEMS: Final = text(_MATCH_BY_CTID.format(ITEMS.fullname, "letter = t.letter AND state IN ('sent', 'parked')"))
+_MATCH_SENT_ITEMS: Final = text(
+    _MATCH_BY_CTID.format(ITEMS.fullname, "letter = t.letter AND state IN ('sent', 'parked')")
+)
 
 _UNDESCRIBED: Final = text(
     "SELECT * FROM console.dead_letters WHERE cause = '' ORDER BY vpd, id LIMIT :rows FOR UPDATE SKIP LOCKED"

@@ -14,13 +14,13 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
 from services.console.dead_letters import views
+from services.console.schema import AUDIT_EVENTS, LETTERS, STAFF
 from services.console.search_hashes import STAFF_NUMBER_FIELDS as NUMBERS
 from services.console.search_hashes import hash_staff_number
-from services.console.schema import AUDIT_EVENTS, LETTERS, STAFF
-from shared.clock import Clock
+from shared.common.clock import Clock
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.subject_access import KEPT_INDEFINITELY
+from shared.platform.subject_access import KEPT_INDEFINITELY
 
 SERVICES: Final = ("people", "competency", "outbound", "confirmations", "ingest")
 """The services to query, in the order in which they appear in the export."""
@@ -40,7 +40,9 @@ FetchSections = Callable[[str], Awaitable[list[Section]]]
 """Returns one service's data about the person."""
 
 
-async def build_export(fetch: FetchSections, reader: TrustReader, clock: Clock, vpd: str, person_id: str) -> dict[str, Any]:
+async def build_export(
+    fetch: FetchSections, reader: TrustReader, clock: Clock, vpd: str, person_id: str
+) -> dict[str, Any]:
     """Return the export: ``vpd``, ``person_id``, ``made_at``, ``services`` and ``not_included``.
 
     Exceptions from ``fetch`` propagate.
@@ -49,7 +51,9 @@ async def build_export(fetch: FetchSections, reader: TrustReader, clock: Clock, 
     parts = dict(zip(SERVICES, results, strict=True))
     async with reader.trust(vpd) as connection:
         letters = await export_dead_letters(connection, vpd, {person_id, *list_staff_numbers(parts["people"])})
-    services = [{"service": name, "sections": sections} for name, sections in (*parts.items(), ("console", letters)) if sections]
+    services = [
+        {"service": name, "sections": sections} for name, sections in (*parts.items(), ("console", letters)) if sections
+    ]
     return {
         "vpd": vpd,
         "person_id": person_id,
@@ -90,13 +94,22 @@ async def export_dead_letters(connection: AsyncConnection, vpd: str, numbers: se
     for row in rows:
         letters.append(views.to_summary(row) | {"record": _decode_body(store.decode_original(row).body)})
         for edit in await store.list_edits(connection, vpd, row.id):
-            entry = {"letter": row.id, "number": edit.number, "at": edit.at.isoformat(), "record": _decode_body(edit.body)}
+            entry = {
+                "letter": row.id,
+                "number": edit.number,
+                "at": edit.at.isoformat(),
+                "record": _decode_body(edit.body),
+            }
             edits.append(entry | {"columns": edit.columns})
     sections = (
         ("dead_letters", "records about the person that failed, as received", letters),
         ("edits", "what operators made of them", edits),
     )
-    return [{"name": name, "about": about, "kept": KEPT_INDEFINITELY, "rows": rows} for name, about, rows in sections if rows]
+    return [
+        {"name": name, "about": about, "kept": KEPT_INDEFINITELY, "rows": rows}
+        for name, about, rows in sections
+        if rows
+    ]
 
 
 def flatten(row: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, str]]:

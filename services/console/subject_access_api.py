@@ -11,7 +11,7 @@ from shared.contracts import console as contract
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient, ServiceError
-from shared.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle
 
 
 def make_person_router(reader: TrustReader, work: UnitOfWorkFactory, client: ServiceClient) -> APIRouter:

@@ -10,7 +10,7 @@ from services.ingest.checking import roster
 from services.ingest.domain import RELEASABLE_CODES
 from services.ingest.schema import ACTIONS, FILES
 from services.ingest.store import AnyRow, is_arrival, lock_trust
-from services.ingest.towards_esr.full_file_requests import FileActionError
+from services.ingest.to_esr.full_file_requests import FileActionError
 from shared import events
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.esr.faults import FileCode
@@ -31,7 +31,9 @@ _GAP_CODES: Final = frozenset({FileCode.F006, FileCode.F008, FileCode.F016})
 
 def available_actions(status: str, code: str) -> list[str]:
     """Return the actions available for a file. ``request`` requests a full file."""
-    possible: list[str] = [action for action in ACTIONS_BY_STATUS.get(status, ()) if action != "release" or code in RELEASABLE_CODES]
+    possible: list[str] = [
+        action for action in ACTIONS_BY_STATUS.get(status, ()) if action != "release" or code in RELEASABLE_CODES
+    ]
     return [*possible, "request"] if status == "held" and code in _GAP_CODES else possible
 
 

@@ -7,20 +7,25 @@ from typing import Annotated
 from fastapi import APIRouter, HTTPException, Path
 
 from services.ingest import listing as files_list
-from services.ingest.file_status import get_file_detail, get_line_outcome
 from services.ingest.actions import FileAction, FileCommands
 from services.ingest.arrival import calendar_monitor
 from services.ingest.checking import roster
-from services.ingest.towards_esr.full_file_requests import FullFileRequester, list_requests
+from services.ingest.file_status import get_file_detail, get_line_outcome
+from services.ingest.to_esr.full_file_requests import FullFileRequester, list_requests
+from shared.common.json_types import Json
 from shared.contracts import ingest as contract
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.json_types import Json
-from shared.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle
 
 
-def make_router(reader: TrustReader, work: UnitOfWorkFactory, requests: FullFileRequester, archive_path: Callable[[str, str], FilePath]) -> APIRouter:
+def make_router(
+    reader: TrustReader,
+    work: UnitOfWorkFactory,
+    requests: FullFileRequester,
+    archive_path: Callable[[str, str], FilePath],
+) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["ingest"])
     _add_files(router, reader, work)

@@ -10,8 +10,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.ingest.domain import FEED_STREAM
 from services.ingest.schema import WITH_PARKED_COMPLETIONS
 from shared.accounting import Fate
-from shared.attention.issues import Issue, IssueKind
 from shared.config import TrustConfig
+from shared.contracts.issues import Issue, IssueKind
 from shared.esr.faults import FileCode
 from shared.esr.specification.layout import SEQUENCE_SPAN
 
@@ -44,7 +44,8 @@ _COVERS_SAME_ROWS: Final = (
 
 # The file was sent again, or a later full file supersedes it. An invalid file may have no number.
 _REPLACED: Final = f"""(EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.name) = (f.vpd, f.name)
-        AND o.status NOT IN ('quarantined', 'refused', 'discarded') AND f.code <> '{FileCode.F014}' AND {_COVERS_SAME_ROWS})
+        AND o.status NOT IN ('quarantined', 'refused', 'discarded') AND f.code <> '{FileCode.F014}' AND
+            {_COVERS_SAME_ROWS})
     OR f.found_as <> '' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.found_as) = (f.vpd, f.found_as)
         AND o.found_as <> '' AND o.status = 'complete' AND o.received_at > f.received_at AND {_COVERS_SAME_ROWS})
     OR f.stream = '{FEED_STREAM}' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.stream) = (f.vpd, f.stream)
@@ -69,13 +70,15 @@ FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status = 'discarded' AND f.stream
         AND r.as_at AT TIME ZONE 'Europe/London' > CAST(:now AS timestamptz) - interval '{FULL_FILE_DUE_AFTER}')
 GROUP BY f.vpd
 UNION ALL
-SELECT f.vpd, '{IssueKind.COMPLETIONS_PARKED}', '', sum(CAST(f.fates ->> '{Fate.PARKED_PERSON_UNKNOWN.value}' AS integer)),
+SELECT f.vpd, '{IssueKind.COMPLETIONS_PARKED}', '', sum(CAST(f.fates ->> '{Fate.PARKED_PERSON_UNKNOWN.value}' AS
+    integer)),
     min(f.received_at), max(f.received_at)
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND {WITH_PARKED_COMPLETIONS}
     AND f.received_at < CAST(:now AS timestamptz) - interval '{MAX_PARKED_AGE}' GROUP BY f.vpd
 UNION ALL
 SELECT f.vpd, '{IssueKind.FILE_LOST}', f.code, count(*), min(f.received_at), max(f.received_at)
-FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ({_IN_PROGRESS}) AND f.code = '{FileCode.F019}' GROUP BY f.vpd, f.code
+FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ({_IN_PROGRESS}) AND f.code = '{FileCode.F019}' GROUP BY
+    f.vpd, f.code
 UNION ALL
 SELECT f.vpd, '{IssueKind.FILE_STUCK}', '', count(*), min(COALESCE(f.last_turn, f.received_at)), max(f.received_at)
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ('ready', 'splitting', 'split') AND f.code <> '{FileCode.F019}'

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from datetime import date, datetime, time, timedelta
 from typing import Final
 
-from shared.choices import FileStatus
+from shared.contracts.choices import FileStatus
 from shared.esr.faults import FileCode
 from shared.esr.specification.layout import SEQUENCE_SPAN
 
@@ -112,7 +112,9 @@ class AdmissionDecision:
     reason: str = ""
 
 
-def decide_admissions(stream: str, files: Sequence[StreamFile], policy: AdmissionPolicy = AdmissionPolicy()) -> list[AdmissionDecision]:
+def decide_admissions(
+    stream: str, files: Sequence[StreamFile], policy: AdmissionPolicy = AdmissionPolicy()
+) -> list[AdmissionDecision]:
     """Return the status changes for the waiting files of one trust's stream, oldest first."""
     return _AdmissionPlanner(stream, files, policy).decide_all()
 
@@ -124,9 +126,12 @@ class _AdmissionPlanner:
         self._stream = stream
         self._policy = policy
         self._waiting = sorted(
-            (other for other in files if other.status in WAITING_STATUSES), key=lambda other: (other.number, other.sha256)
+            (other for other in files if other.status in WAITING_STATUSES),
+            key=lambda other: (other.number, other.sha256),
         )
-        self._accepted = sorted((other for other in files if other.status in ACCEPTED_STATUSES), key=lambda other: other.number)
+        self._accepted = sorted(
+            (other for other in files if other.status in ACCEPTED_STATUSES), key=lambda other: other.number
+        )
         self._busy = any(other.status != "complete" for other in self._accepted)
         # A discarded file's number does not count as a gap.
         self._skipped = {other.seq for other in files if other.status == "discarded"}

@@ -6,7 +6,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest import listing
 from services.ingest.actions import available_actions
-from services.ingest.towards_esr import store
+from services.ingest.to_esr import store
 from shared.accounting import Fate
 from shared.db.ledger import OutcomeLedger
 
@@ -15,7 +15,10 @@ async def get_file_detail(connection: AsyncConnection, vpd: str, name: str) -> l
     """Return every arrival of a file name, with its confirmations and available actions."""
     confirmations = await store.list_for_file(connection, vpd, name)
     arrivals = await listing.list_arrivals(connection, vpd, name)
-    return [file | {"confirmations": confirmations, "offers": available_actions(file["status"], file["code"])} for file in arrivals]
+    return [
+        file | {"confirmations": confirmations, "offers": available_actions(file["status"], file["code"])}
+        for file in arrivals
+    ]
 
 
 async def get_line_outcome(

@@ -9,10 +9,11 @@ import msgspec
 import structlog
 
 from services.ingest import store
-from services.ingest.towards_esr.store import save_error_codes
-from shared import events, outcomes
+from services.ingest.to_esr.store import save_error_codes
+from shared import events
 from shared.accounting import Fate, Range
 from shared.codes import MessageCode
+from shared.contracts import outcomes
 from shared.db.ledger import FileKey
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import RecordError
@@ -84,7 +85,9 @@ def _merge_event_counts(stored: Iterable[events.Told], received: Iterable[events
     merged = {(counter.service, counter.shard): counter for counter in stored}
     for counter in received:
         previous = merged.get((counter.service, counter.shard), counter)
-        highest = events.Told(counter.service, counter.shard, max(previous.count, counter.count), max(previous.again, counter.again))
+        highest = events.Told(
+            counter.service, counter.shard, max(previous.count, counter.count), max(previous.again, counter.again)
+        )
         merged[counter.service, counter.shard] = highest
     return [merged[key] for key in sorted(merged)]
 

@@ -8,12 +8,14 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.schema import FILES, OF_FOLDERS
 from services.ingest.store import describe
-from shared.choices import DEFAULT_PAGE_SIZE, FileStatus
+from shared.contracts.choices import DEFAULT_PAGE_SIZE, FileStatus
 
 FINAL_STATUSES: Final[frozenset[FileStatus]] = frozenset({"complete", "quarantined", "refused", "discarded"})
 """Statuses of files that need no further processing."""
 
-PENDING_STATUSES: Final[tuple[FileStatus, ...]] = tuple(name for name in get_args(FileStatus) if name not in FINAL_STATUSES)
+PENDING_STATUSES: Final[tuple[FileStatus, ...]] = tuple(
+    name for name in get_args(FileStatus) if name not in FINAL_STATUSES
+)
 
 _SORT_KEY: Final = (FILES.c.received_at, FILES.c.name, FILES.c.sha256)
 

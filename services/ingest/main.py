@@ -4,19 +4,16 @@ from typing import Final
 
 from fastapi import APIRouter
 
-from services.ingest import attention
-from services.ingest import metrics
-from services.ingest import scheduled_tasks
+from services.ingest import attention, metrics, scheduled_tasks
 from services.ingest.api import make_router
-from services.ingest.arrival import archive_recovery
-from services.ingest.arrival import reingest
+from services.ingest.arrival import archive_recovery, reingest
 from services.ingest.arrival.archive import Archive, ArchivePurger
-from services.ingest.arrival.collector import JOB, FileCollector
-from services.ingest.arrival.inbox_scanner import InboxScanner
-from services.ingest.arrival.feed_days_api import make_feed_days_router
-from services.ingest.arrival.upload import add_upload_route
 from services.ingest.arrival.archive_recovery import ArchiveRecovery
 from services.ingest.arrival.calendar_monitor import CalendarMonitor
+from services.ingest.arrival.collector import JOB, FileCollector
+from services.ingest.arrival.feed_days_api import make_feed_days_router
+from services.ingest.arrival.inbox_scanner import InboxScanner
+from services.ingest.arrival.upload import add_upload_route
 from services.ingest.checking.admission import AdmissionController, build_policy
 from services.ingest.esr.files import EsrFileSource
 from services.ingest.handlers import QUEUE, FileAccountant
@@ -25,26 +22,25 @@ from services.ingest.lms.files import LmsFileSource
 from services.ingest.lms.readers import FeedPoller
 from services.ingest.non_staff.api import add_non_staff_route
 from services.ingest.non_staff.files import NonStaffFileSource
-from services.ingest.subject_access import PERSONAL_DATA
+from services.ingest.republish import PUBLISHERS
 from services.ingest.schema import METADATA
 from services.ingest.source import FileSource
-from services.ingest.splitting import dead_letter_rebuilder
-from services.ingest.splitting import stalled
+from services.ingest.splitting import dead_letter_rebuilder, stalled
 from services.ingest.splitting.splitter import FileSplitter
-from services.ingest.republish import PUBLISHERS
-from services.ingest.towards_esr.confirmation_writer import ConfirmationWriter
-from services.ingest.towards_esr.full_file_requests import FullFileRequester
+from services.ingest.subject_access import PERSONAL_DATA
+from services.ingest.to_esr.confirmation_writer import ConfirmationWriter
+from services.ingest.to_esr.full_file_requests import FullFileRequester
+from shared.config.trust_profiles import load_profiles
 from shared.lms.files.profile import completions_profile
 from shared.lms.registry import list_feeds
 from shared.messaging.consumer import Consumer
-from shared.nights import runner
-from shared.nights.runner import Scheduler
-from shared.subject_access import add_export_route
-from shared.trust_profiles import load_profiles
-from shared.retelling import republisher as retelling
-from shared.retelling.republisher import StateRepublisher
-from shared.service.component import Component, Context, BackgroundTask
-from shared.service.runtime import serve
+from shared.platform.republish import republisher as retelling
+from shared.platform.republish.republisher import StateRepublisher
+from shared.platform.scheduler import runner
+from shared.platform.scheduler.runner import Scheduler
+from shared.platform.service.component import BackgroundTask, Component, Context
+from shared.platform.service.runtime import serve
+from shared.platform.subject_access import add_export_route
 
 NAME = "ingest"
 
@@ -69,7 +65,9 @@ def build(context: Context) -> Component:
     for trust in trusts:
         sources[trust.vpd, "esr"] = EsrFileSource(profiles[trust.vpd])
         file_profiles = {name: completions_profile(profile) for name, profile in trust.lms.file_profiles.items()}
-        sources[trust.vpd, "lms"] = LmsFileSource(completions_profile(trust.lms.completions_profile), trust.vpd, file_profiles)
+        sources[trust.vpd, "lms"] = LmsFileSource(
+            completions_profile(trust.lms.completions_profile), trust.vpd, file_profiles
+        )
         sources[trust.vpd, "trust"] = NonStaffFileSource()
     pollers = [FeedPoller(work, trusts, archive.path, feed) for feed in list_feeds()]
     scanner = InboxScanner(work, sources, context.files, archive, context.settle_seconds)
@@ -85,7 +83,9 @@ def build(context: Context) -> Component:
     grace_seconds = 0.0 if context.embedded else DOWNSTREAM_GRACE_SECONDS  # an embedded run ends as soon as it is idle
     confirmation_writer = ConfirmationWriter(work, profiles, context.files, archive.path, grace_seconds)
     calendar_monitor = CalendarMonitor(work, trusts, lambda: scanner.ingested_count)
-    scheduler = Scheduler(work, trusts, scheduled_tasks.build_tasks(calendar_monitor, ArchivePurger(work, trusts, archive)), METADATA)
+    scheduler = Scheduler(
+        work, trusts, scheduled_tasks.build_tasks(calendar_monitor, ArchivePurger(work, trusts, archive)), METADATA
+    )
 
     def build_router() -> APIRouter:
         router = make_router(context.reader, work, requests, archive.path)
@@ -102,7 +102,9 @@ def build(context: Context) -> Component:
         return 0
 
     rebuilder = dead_letter_rebuilder.DeadLetterRebuilder(work.ledger, sources, archive.path)
-    republisher = StateRepublisher(work, context.broker, trusts, PUBLISHERS | {dead_letter_rebuilder.PART: rebuilder}, METADATA)
+    republisher = StateRepublisher(
+        work, context.broker, trusts, PUBLISHERS | {dead_letter_rebuilder.PART: rebuilder}, METADATA
+    )
     return Component(
         name=NAME,
         work=work,

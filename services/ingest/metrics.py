@@ -11,20 +11,24 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.ingest.schema import FILES, OF_FOLDERS
 from services.ingest.store import outcome_counts
 from shared.accounting import summary
+from shared.common.metrics import snapshot
 from shared.config import TrustConfig
 from shared.db.conditions import one_of
-from shared.metrics import snapshot
 
 REPORTING_WINDOW: Final = timedelta(days=1)
 
 
-async def read_metrics(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> snapshot.GaugeReading:
+async def read_metrics(
+    connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime
+) -> snapshot.GaugeReading:
     """Count the files of the last 24 hours by status, and their lines by outcome."""
     in_trusts = one_of(FILES.c.vpd, [trust.vpd for trust in trusts])
     query = select(FILES.c.vpd, FILES.c.status, FILES.c.records, FILES.c.fates)
     files: Counter[tuple[str, ...]] = Counter()
     lines: Counter[tuple[str, ...]] = Counter()
-    for row in await connection.execute(query.where(in_trusts, FILES.c.received_at > now - REPORTING_WINDOW, text(OF_FOLDERS))):
+    for row in await connection.execute(
+        query.where(in_trusts, FILES.c.received_at > now - REPORTING_WINDOW, text(OF_FOLDERS))
+    ):
         files[row.vpd, row.status] += 1
         fates = summary(outcome_counts(row))
         if row.status not in ("quarantined", "refused", "discarded"):

@@ -10,7 +10,7 @@ from services.ingest.schema import FILES
 from services.ingest.splitting import leases
 from services.ingest.store import stored_event_counts
 from shared.db.unit_of_work import UnitOfWork
-from shared.retelling.republisher import StatePublisher
+from shared.platform.republish.republisher import StatePublisher
 
 
 async def publish_files(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:

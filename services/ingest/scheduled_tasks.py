@@ -3,8 +3,8 @@
 from services.ingest.arrival.archive import ArchivePurger
 from services.ingest.arrival.calendar_monitor import CalendarMonitor
 from shared.config import TrustConfig
-from shared.nights.tasks import ScheduledTask, StepRun
-from shared.nights.schedule import Step
+from shared.platform.scheduler.schedule import Step
+from shared.platform.scheduler.tasks import ScheduledTask, StepRun
 
 
 def files_due_step(trust: TrustConfig) -> Step:

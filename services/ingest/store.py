@@ -11,7 +11,7 @@ from sqlalchemy import Row, func, select, text, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.domain import ACCEPTED_STATUSES, StreamFile, AdmissionDecision
+from services.ingest.domain import ACCEPTED_STATUSES, AdmissionDecision, StreamFile
 from services.ingest.schema import FILES, METADATA
 from services.ingest.source import FileCheckResult
 from shared.accounting import Fate, summary

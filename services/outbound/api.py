@@ -3,19 +3,21 @@
 from fastapi import APIRouter, HTTPException
 
 from services.outbound import store
-from services.outbound.towards_esr import commands
-from services.outbound.towards_esr.completions import CompletionFileService
-from services.outbound.towards_esr.decisions import apply_decision
-from services.outbound.towards_esr.commands import CompletionCommands
+from services.outbound.to_esr import commands
+from services.outbound.to_esr.commands import CompletionCommands
+from services.outbound.to_esr.completions import CompletionFileService
+from services.outbound.to_esr.decisions import apply_decision
+from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.contracts import outbound as contract
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.json_types import Json
-from shared.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle
 
 
-def make_router(reader: TrustReader, config: BridgeConfig, completions: CompletionFileService, work: UnitOfWorkFactory) -> APIRouter:
+def make_router(
+    reader: TrustReader, config: BridgeConfig, completions: CompletionFileService, work: UnitOfWorkFactory
+) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["outbound"])
 
@@ -41,7 +43,9 @@ def make_router(reader: TrustReader, config: BridgeConfig, completions: Completi
     async def list_cases(vpd: Vpd, query: contract.CaseQuery) -> list[Json]:
         """List the completions that need an operator. For the next page, give the last person and key."""
         async with reader.trust(vpd) as connection:
-            return await commands.list_open_cases(connection, vpd, person_id=query.person_id, key=query.key, limit=query.limit)
+            return await commands.list_open_cases(
+                connection, vpd, person_id=query.person_id, key=query.key, limit=query.limit
+            )
 
     @handle(router, contract.SET_LAST_FILE, refusal_code=False)
     async def set_last_file(vpd: Vpd, body: contract.LastFile) -> Json:

@@ -11,8 +11,8 @@ from services.outbound.accounts.commands import count_pending_decisions
 from services.outbound.barriers import ACCOUNT_BARRIER
 from services.outbound.lms import connection_state
 from services.outbound.schema import COMPLETION_CASES, REFUSED_LEARNING
-from shared.attention.issues import Issue, IssueKind
 from shared.config import TrustConfig
+from shared.contracts.issues import Issue, IssueKind
 from shared.errors import LmsBusyError
 from shared.esr.specification.layout import SEQUENCE_SPAN
 
@@ -27,7 +27,9 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     """Return the decisions waiting for an operator, and the records that an LMS has not accepted."""
     sites = await connection_state.load(connection, [trust.vpd for trust in trusts])
     # A busy LMS is only slow. It is retried and needs no attention.
-    unavailable = {vpd: site.circuit.code for vpd, site in sites.items() if site.circuit.code not in ("", LmsBusyError.code)}
+    unavailable = {
+        vpd: site.circuit.code for vpd, site in sites.items() if site.circuit.code not in ("", LmsBusyError.code)
+    }
     issues = [Issue(vpd, IssueKind.LMS_WAITS, 1, code) for vpd, code in unavailable.items()]
     for vpd in await connection.scalars(_TRUSTS_WITH_QUESTIONS, {"vpd": [trust.vpd for trust in trusts]}):
         questions = await count_pending_decisions(connection, vpd)
@@ -50,7 +52,8 @@ SELECT t.vpd, '{IssueKind.ACCOUNTS_MISSING}' AS what, '' AS code, count(*) AS nu
 FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
     SELECT FROM outbound.accounts a
     WHERE a.vpd = t.vpd AND a.dirty AND a.file_no < :before AND a.seen IS NULL AND a.refused = ''
-        AND a.matched <> 'asked' AND (a.closes_on IS NULL OR a.closes_on > :day) AND {ACCOUNT_BARRIER} LIMIT {MAX_COUNTED}
+        AND a.matched <> 'asked' AND (a.closes_on IS NULL OR a.closes_on > :day) AND {ACCOUNT_BARRIER} LIMIT
+            {MAX_COUNTED}
 ) missing GROUP BY t.vpd
 UNION ALL
 SELECT t.vpd, '{IssueKind.ACCOUNTS_REFUSED}', refused.code, count(*)

@@ -5,8 +5,8 @@ from collections.abc import Iterable
 from typing import Final
 
 from services.outbound.schema import SCHEMA
-from shared.db.numbered.barrier import BarrierStore
-from shared.db.numbered.sequencer import SEQUENCED_SERVICES
+from shared.db.sequencing.barrier import BarrierStore
+from shared.db.sequencing.sequencer import SEQUENCED_SERVICES
 from shared.db.unit_of_work import UnitOfWorkFactory
 
 JOB: Final = "gates"

@@ -9,8 +9,8 @@ import msgspec
 from sqlalchemy import TextClause, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.schema import HIERARCHY
 from services.outbound.desired_state import suspension_date
+from services.outbound.schema import HIERARCHY
 from shared import events
 from shared.config.accounts import AccountPolicy
 from shared.db.bulk import build_bulk_insert
@@ -46,7 +46,8 @@ async def redeliver_on_relink(connection: AsyncConnection, received: Sequence[ev
     It now belongs in another account. Call this before ``upsert_people``.
     """
     newest = {
-        (event.vpd, event.person.person_id): event.person for event in sorted(received, key=lambda item: item.person.revision)
+        (event.vpd, event.person.person_id): event.person
+        for event in sorted(received, key=lambda item: item.person.revision)
     }
     people = [(vpd, person) for (vpd, _), person in newest.items()]
     columns = {

@@ -5,7 +5,7 @@ from typing import Final, TypeVar
 
 from services.outbound import desired_state_store
 from services.outbound.barriers import BarrierOpener
-from services.outbound.towards_esr import event_store
+from services.outbound.to_esr import event_store
 from shared import events
 from shared.config.accounts import AccountPolicy
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -49,7 +49,9 @@ class OutboundHandlers:
         async with self._work.engine.begin() as connection:
             await desired_state_store.upsert_people(connection, _of_type(received, events.PersonEvent), self._policies)
             await desired_state_store.upsert_hierarchies(connection, _of_type(received, events.HierarchyChanged))
-            await desired_state_store.upsert_achievements(connection, _of_type(received, events.AchievementEvent, events.CompetenceWithdrawn))
+            await desired_state_store.upsert_achievements(
+                connection, _of_type(received, events.AchievementEvent, events.CompetenceWithdrawn)
+            )
             await event_store.requeue_for_people(connection, _of_type(received, events.PersonEvent))
             await self.barrier_opener.barrier.record_received(connection, messages, completed)
         if completed:

@@ -4,11 +4,7 @@ from functools import partial
 
 from fastapi import APIRouter
 
-from services.outbound import attention
-from services.outbound import barriers
-from services.outbound import handlers
-from services.outbound import scheduled_tasks
-from services.outbound import reconcile
+from services.outbound import attention, barriers, handlers, reconcile, scheduled_tasks
 from services.outbound.accounts.api import make_people_router
 from services.outbound.accounts.directory import Directory
 from services.outbound.api import make_router
@@ -16,23 +12,23 @@ from services.outbound.delivery.deliverer import JOB, FileDeliverer
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.driver_store import DriverStore
 from services.outbound.lms.drivers import DriverFactory, create_drivers
-from services.outbound.subject_access import PERSONAL_DATA
 from services.outbound.reconcile import Reconciler
 from services.outbound.schema import METADATA
-from services.outbound.towards_esr.completions import CompletionFileService
-from services.outbound.towards_esr.republish import PUBLISHERS
+from services.outbound.subject_access import PERSONAL_DATA
+from services.outbound.to_esr.completions import CompletionFileService
+from services.outbound.to_esr.republish import PUBLISHERS
 from services.outbound.trust_reconciler import TrustReconciler
 from shared.config import TrustConfig
 from shared.config.secret_file import create_secret_reader
+from shared.config.trust_profiles import load_profiles
 from shared.messaging.consumer import Consumer
-from shared.nights import runner
-from shared.nights.runner import Scheduler
-from shared.subject_access import add_export_route
-from shared.trust_profiles import load_profiles
-from shared.retelling import republisher as retelling
-from shared.retelling.republisher import StateRepublisher
-from shared.service.component import Component, Context, BackgroundTask
-from shared.service.runtime import serve
+from shared.platform.republish import republisher as retelling
+from shared.platform.republish.republisher import StateRepublisher
+from shared.platform.scheduler import runner
+from shared.platform.scheduler.runner import Scheduler
+from shared.platform.service.component import BackgroundTask, Component, Context
+from shared.platform.service.runtime import serve
+from shared.platform.subject_access import add_export_route
 
 NAME = "outbound"
 
@@ -61,7 +57,9 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
     profiles = load_profiles(trusts)
     completions = CompletionFileService(context.work, trusts, profiles, context.files, context.clock)
     deliverer = FileDeliverer(context.work, context.config, context.files)
-    scheduler = Scheduler(context.work, trusts, [scheduled_tasks.build_completion_task(completions, profiles)], METADATA)
+    scheduler = Scheduler(
+        context.work, trusts, [scheduled_tasks.build_completion_task(completions, profiles)], METADATA
+    )
 
     def build_router() -> APIRouter:
         router = APIRouter()
@@ -78,7 +76,9 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         name=NAME,
         work=context.work,
         consumers=(
-            Consumer(context.broker, handlers.QUEUE, outbound.on_events, outbound.dead_letter_event, lanes=context.lanes),
+            Consumer(
+                context.broker, handlers.QUEUE, outbound.on_events, outbound.dead_letter_event, lanes=context.lanes
+            ),
         ),
         jobs=(
             BackgroundTask(barriers.JOB, outbound.barrier_opener.open, prompt=True),

@@ -16,7 +16,7 @@ from services.outbound.lms.connection_state import LmsConnectionState
 from services.outbound.locks import TrustLocks
 from services.outbound.trust_reconciler import TrustReconciler
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.service.loops import SHUTDOWN_GRACE_SECONDS
+from shared.platform.service.loops import SHUTDOWN_GRACE_SECONDS
 
 JOB: Final = "reconcile"
 
@@ -39,7 +39,9 @@ MAX_RUN_SECONDS: Final = 30.0
 class Reconciler:
     """Syncs all trusts in round robin. ``claim_seconds`` is how long an LMS lease lasts without renewal."""
 
-    def __init__(self, work: UnitOfWorkFactory, trusts: Sequence[TrustReconciler], *, claim_seconds: float = 15.0) -> None:
+    def __init__(
+        self, work: UnitOfWorkFactory, trusts: Sequence[TrustReconciler], *, claim_seconds: float = 15.0
+    ) -> None:
         self._work = work
         self.trusts = {reconciler.trust.vpd: reconciler for reconciler in trusts}
         self._holder_id = secrets.token_hex(8)
@@ -65,7 +67,9 @@ class Reconciler:
         started = monotonic()
         idle: dict[str, float] = {}
         while monotonic() - started < MAX_RUN_SECONDS:
-            await self._start_tasks(exclude=[vpd for vpd, since in idle.items() if monotonic() - since < IDLE_RECHECK_SECONDS])
+            await self._start_tasks(
+                exclude=[vpd for vpd, since in idle.items() if monotonic() - since < IDLE_RECHECK_SECONDS]
+            )
             if not self._tasks:
                 return 0
             await asyncio.wait(self._tasks.values(), timeout=POLL_INTERVAL_SECONDS, return_when=asyncio.FIRST_COMPLETED)

@@ -4,12 +4,12 @@ import asyncio
 from collections.abc import Mapping
 from typing import Final
 
-from services.outbound.towards_esr.completions import CompletionFileService
-from services.outbound.towards_esr.file_builder import COMPLETION_FILE_KIND
+from services.outbound.to_esr.completions import CompletionFileService
+from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND
 from shared.config import TrustConfig
 from shared.esr.profile import Profile
-from shared.nights.tasks import ScheduledTask, StepRun
-from shared.nights.schedule import Step
+from shared.platform.scheduler.schedule import Step
+from shared.platform.scheduler.tasks import ScheduledTask, StepRun
 
 POLL_INTERVAL_SECONDS: Final = 1.0
 """Time between retries while another process is writing the trust's file."""

@@ -3,16 +3,23 @@
 from typing import Final
 
 from services.outbound.schema import ACCOUNTS, COMPLETIONS, DECISIONS, DELIVERIES, ITEMS, MATCHES, MIRRORS, SITE_MEMORY
-from shared.subject_access import KEPT_INDEFINITELY, KEPT_WHILE_CURRENT, PersonalDataTable, by_person
+from shared.platform.subject_access import KEPT_INDEFINITELY, KEPT_WHILE_CURRENT, PersonalDataTable, by_person
 
 PERSONAL_DATA: Final = (
-    PersonalDataTable(ACCOUNTS, "the person's account in the LMS, as wanted and as held there", KEPT_WHILE_CURRENT, by_person(ACCOUNTS)),
+    PersonalDataTable(
+        ACCOUNTS,
+        "the person's account in the LMS, as wanted and as held there",
+        KEPT_WHILE_CURRENT,
+        by_person(ACCOUNTS),
+    ),
     PersonalDataTable(DELIVERIES, "learning that was handed to the LMS", KEPT_WHILE_CURRENT, by_person(DELIVERIES)),
     PersonalDataTable(COMPLETIONS, "learning that is to be told to ESR", KEPT_WHILE_CURRENT, by_person(COMPLETIONS)),
     PersonalDataTable(ITEMS, "each record that was written to ESR, as sent", KEPT_INDEFINITELY, by_person(ITEMS)),
     PersonalDataTable(MIRRORS, "completions that ESR holds by itself", KEPT_INDEFINITELY, by_person(MIRRORS)),
     # The candidates are other accounts of the LMS, perhaps of other people.
-    PersonalDataTable(MATCHES, "how the person's account was found", KEPT_INDEFINITELY, by_person(MATCHES), ("candidates", "excluded")),
+    PersonalDataTable(
+        MATCHES, "how the person's account was found", KEPT_INDEFINITELY, by_person(MATCHES), ("candidates", "excluded")
+    ),
     PersonalDataTable(
         DECISIONS,
         "what rules and operators decided about the account",

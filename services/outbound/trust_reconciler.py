@@ -10,22 +10,22 @@ import structlog
 
 from services.outbound.accounts import policy_change
 from services.outbound.accounts.directory import Directory
-from services.outbound.accounts.pending import WorkQuery
 from services.outbound.accounts.missing import check_for_missing
+from services.outbound.accounts.pending import WorkQuery
 from services.outbound.accounts.sync import AccountSync
 from services.outbound.jobs.sync import JobSync
 from services.outbound.learning.sync import TrainingSync
 from services.outbound.lms import refusals
 from services.outbound.lms.circuit import Circuit
-from services.outbound.lms.credentials import CredentialFingerprint, verify_credentials, hash_credentials
+from services.outbound.lms.connection_state import LmsConnectionState
+from services.outbound.lms.credentials import CredentialFingerprint, hash_credentials, verify_credentials
 from services.outbound.lms.deferred_results import DeferredResultHandler
 from services.outbound.lms.drivers import LmsDrivers
-from services.outbound.lms.connection_state import LmsConnectionState
+from shared.common.transient_errors import get_error_code, is_database_error, is_transient, safe_log_message
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import ConfigurationError, LmsBusyError, LmsMisconfiguredError, TransientError
 from shared.lms.writer_port import Finding
-from shared.transient_errors import get_error_code, is_database_error, is_transient, safe_log_message
 
 RESULTS_POLL_INTERVAL_SECONDS: Final = 60.0
 """Time between polls of an LMS that reports results later."""
@@ -96,7 +96,9 @@ class TrustReconciler:
 
     async def can_attempt(self, state: LmsConnectionState) -> bool:
         """Whether the LMS may be tried: its backoff has ended, or the credentials have changed since it began."""
-        return state.circuit.allows_calls(monotonic()) or not await verify_credentials(await self._credentials.read(), state.credentials_hash)
+        return state.circuit.allows_calls(monotonic()) or not await verify_credentials(
+            await self._credentials.read(), state.credentials_hash
+        )
 
     async def run(self, state: LmsConnectionState, holder_id: str, *, due: bool) -> int:
         """Run one sync pass, update ``state``, and return the number of operations.
@@ -106,7 +108,9 @@ class TrustReconciler:
         """
         credentials = await self._credentials.read()
         if self._session and (state.lease_holder != holder_id or self._session.credentials != credentials):
-            await self.close_session()  # another process has held the lease, or the credentials changed, so caches may be stale
+            await (
+                self.close_session()
+            )  # another process has held the lease, or the credentials changed, so caches may be stale
         state.lease_holder = holder_id
         if not state.circuit.allows_calls(monotonic()):
             if await verify_credentials(credentials, state.credentials_hash):
@@ -151,7 +155,9 @@ class TrustReconciler:
             return state.circuit.after_failure(monotonic(), get_error_code(error))
         if error.finding:
             state.findings = (Finding(error.finding, error.sentence),)
-        return state.circuit.after_failure(monotonic(), f"{error.code} {error.finding}".strip(), error.retry_after_seconds)
+        return state.circuit.after_failure(
+            monotonic(), f"{error.code} {error.finding}".strip(), error.retry_after_seconds
+        )
 
     async def _sync(self, state: LmsConnectionState, credentials: bytes, *, due: bool) -> int:
         """Check the site, then do any pending work."""
@@ -200,7 +206,14 @@ class TrustReconciler:
         if site.jobs is not None and self.syncs_jobs:
             parts.insert(0, JobSync(self._work, self.trust, site.jobs).run)
         learning = TrainingSync(self._work, self.trust, site.learning) if site.learning is not None else None
-        return LmsSession(site, accounts, parts, learning, DeferredResultHandler(self._work, self.trust.vpd, site.channels), credentials)
+        return LmsSession(
+            site,
+            accounts,
+            parts,
+            learning,
+            DeferredResultHandler(self._work, self.trust.vpd, site.channels),
+            credentials,
+        )
 
     async def _check_site(self, session: LmsSession, state: LmsConnectionState) -> None:
         """Have every driver check that the site would store what it is sent. Raises LmsMisconfiguredError."""

@@ -5,12 +5,12 @@ from fastapi import APIRouter, HTTPException
 from services.people import store, views
 from services.people.commands import PeopleCommands
 from services.people.schema import SCHEMA
+from shared.common.json_types import Json
 from shared.contracts import people as contract
 from shared.contracts.base import Counts, Reason, RevealQuery
 from shared.db.engine import TrustReader
 from shared.db.facts import FactStore
-from shared.json_types import Json
-from shared.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle
 
 
 def make_router(reader: TrustReader, commands: PeopleCommands) -> APIRouter:

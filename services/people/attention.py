@@ -9,15 +9,16 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.restriction_store import parse_settings
 from services.people.schema import RESTRICTIONS
-from shared.attention.issues import Issue, IssueKind
 from shared.config import TrustConfig
+from shared.contracts.issues import Issue, IssueKind
 
 
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Issue]:
     """Return suspected duplicates, and restrictions that were changed in ``bridge.yaml`` and not applied."""
     configured = {trust.vpd: trust.people for trust in trusts}
     issues = [
-        Issue(row.vpd, IssueKind.DUPLICATES, row.number) for row in await connection.execute(_OPEN_DUPLICATES, {"vpd": list(configured)})
+        Issue(row.vpd, IssueKind.DUPLICATES, row.number)
+        for row in await connection.execute(_OPEN_DUPLICATES, {"vpd": list(configured)})
     ]
     applied = await connection.execute(select(RESTRICTIONS.c.vpd, RESTRICTIONS.c.content))
     return issues + [

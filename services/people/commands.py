@@ -2,8 +2,7 @@
 
 from typing import Any, Final, Literal
 
-from services.people import restriction_store
-from services.people import store
+from services.people import restriction_store, store
 from services.people.deriver import NO_CAUSE, PersonDeriver
 from services.people.duplicates import pairs
 from services.people.store import PersonKey
@@ -28,7 +27,9 @@ class PeopleCommands:
         self._deriver = deriver
         self._facts = facts
 
-    async def decide_duplicate(self, vpd: str, person_id: str, other_id: str, decision: PairVerdict, who: str, why: str) -> dict[str, Any]:
+    async def decide_duplicate(
+        self, vpd: str, person_id: str, other_id: str, decision: PairVerdict, who: str, why: str
+    ) -> dict[str, Any]:
         """Decide that two records are the same person or are not, or undo that. Raises DecisionError.
 
         Both are re-derived at once. Nothing is merged: one becomes the primary record.
@@ -46,7 +47,9 @@ class PeopleCommands:
             if decision == "undo" and state not in ("same", "different"):
                 raise DecisionError("nothing was decided about these two")
             details = {"before": state or "", "decision": decision}
-            await restriction_store.record_action(uow.connection, vpd, decision, f"{key[1]} {key[2]}", who, why, at, details)
+            await restriction_store.record_action(
+                uow.connection, vpd, decision, f"{key[1]} {key[2]}", who, why, at, details
+            )
             group_members = {(vpd, member): NO_CAUSE for group in before.values() for member in group}
             await self._deriver.update_people(uow, rules, both | group_members)
         return {"person_id": key[1], "other_person_id": key[2], "state": _STATES[decision]}
@@ -105,7 +108,9 @@ class PeopleCommands:
                 derived = await self._deriver.derive_people(uow, rules, facts_by_person, day)
             for key, result in derived.items():
                 if result.person.state != states[key]:
-                    change = effect.setdefault(f"{states[key]} to {result.person.state}", {"people": 0, "person_ids": []})
+                    change = effect.setdefault(
+                        f"{states[key]} to {result.person.state}", {"people": 0, "person_ids": []}
+                    )
                     change["people"] += 1
                     change["person_ids"] += [key[1]] if len(change["person_ids"]) < limit else []
             if len(states) < PEOPLE_PER_PAGE:

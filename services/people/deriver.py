@@ -10,19 +10,17 @@ from typing import Final
 
 import msgspec
 
-from services.people import restriction_store
-from services.people import org_units
-from services.people import store
-from services.people.derivation.hierarchy import OrgUnitDetails, OrgUnit
+from services.people import org_units, restriction_store, store
+from services.people.derivation.hierarchy import OrgUnit, OrgUnitDetails
 from services.people.derivation.restriction import Restriction
-from services.people.derivation.result import DerivedPerson, DerivationRules, referenced_org_units, with_cause
+from services.people.derivation.result import DerivationRules, DerivedPerson, referenced_org_units, with_cause
 from services.people.derivation.transitions import event_for_change, with_revision
 from services.people.domain import derive_person
 from services.people.duplicates import pairs
-from services.people.duplicates.rules import Identity, build_identity, choose_primary
 from services.people.duplicates.detection import detect_duplicates
-from services.people.org_units import StoredItem, OrgUnitKey
-from services.people.store import StoredPerson, PersonKey, PersonRow
+from services.people.duplicates.rules import Identity, build_identity, choose_primary
+from services.people.org_units import OrgUnitKey, StoredItem
+from services.people.store import PersonKey, PersonRow, StoredPerson
 from shared import events
 from shared.config import BridgeConfig
 from shared.config.people import PeopleSettings
@@ -67,7 +65,9 @@ class PersonDeriver:
         people = 0
         for vpd in sorted(vpds):  # one at a time, because each blocks derivation for its trust
             async with self._work.engine.begin() as connection:
-                if await restriction_store.set_publishes_ni_numbers(connection, vpd, enabled=self._needs_ni_numbers(vpd)):
+                if await restriction_store.set_publishes_ni_numbers(
+                    connection, vpd, enabled=self._needs_ni_numbers(vpd)
+                ):
                     people += await store.enqueue_trust(connection, vpd)
         return people
 
@@ -86,9 +86,13 @@ class PersonDeriver:
     async def apply_first(self, uow: UnitOfWork, vpd: str, configured: PeopleSettings) -> None:
         """Apply a trust's first restriction, unless it already has one."""
         at, ni = self._work.clock.now(), self._needs_ni_numbers(vpd)
-        await restriction_store.apply_first(uow.connection, vpd, configured, *INITIAL_RESTRICTION_AUDIT, at, publish_ni_numbers=ni)
+        await restriction_store.apply_first(
+            uow.connection, vpd, configured, *INITIAL_RESTRICTION_AUDIT, at, publish_ni_numbers=ni
+        )
 
-    async def update_people(self, uow: UnitOfWork, rules: Mapping[str, DerivationRules], causes: Mapping[PersonKey, Cause]) -> None:
+    async def update_people(
+        self, uow: UnitOfWork, rules: Mapping[str, DerivationRules], causes: Mapping[PersonKey, Cause]
+    ) -> None:
         """Re-derive these people and publish the changes. ``rules`` must cover all their trusts."""
         if not causes:
             return
@@ -104,9 +108,15 @@ class PersonDeriver:
         changed = {key: identity for key, identity in identities.items() if identity.digest != stored[key].identity}
         await detect_duplicates(uow, self._facts, changed, {key: result.cause for key, result in derived.items()}, day)
 
-    async def derive_people(self, uow: UnitOfWork, rules: Mapping[str, DerivationRules], facts: Facts, day: date) -> dict[PersonKey, DerivedPerson]:
+    async def derive_people(
+        self, uow: UnitOfWork, rules: Mapping[str, DerivationRules], facts: Facts, day: date
+    ) -> dict[PersonKey, DerivedPerson]:
         """Derive people from their facts and org units, without storing or publishing anything."""
-        unit_keys = {(vpd, *unit_key) for (vpd, _), person_facts in facts.items() for unit_key in referenced_org_units(person_facts)}
+        unit_keys = {
+            (vpd, *unit_key)
+            for (vpd, _), person_facts in facts.items()
+            for unit_key in referenced_org_units(person_facts)
+        }
         by_trust: dict[str, dict[tuple[str, str], OrgUnit]] = {}
         for (vpd, kind, key), org_unit in (await org_units.derive_org_units(uow.connection, unit_keys, day)).items():
             by_trust.setdefault(vpd, {})[kind, key] = org_unit
@@ -137,7 +147,9 @@ class PersonDeriver:
         trust = self._config.last_said_of(vpd)
         if trust is None:
             return False
-        return trust.accounts.link.by == "ni_number" or any(mapping.source == "ni_number" for mapping in trust.accounts.fields)
+        return trust.accounts.link.by == "ni_number" or any(
+            mapping.source == "ni_number" for mapping in trust.accounts.fields
+        )
 
     async def _lock(
         self, uow: UnitOfWork, causes: Iterable[PersonKey]
@@ -165,7 +177,9 @@ def _mark_duplicates(derived: dict[PersonKey, DerivedPerson], groups: Mapping[Pe
         derived[vpd, person_id] = msgspec.structs.replace(own, person=person)
 
 
-def _publish_person(uow: UnitOfWork, key: PersonKey, before: Person, derived: DerivedPerson, identity: Identity) -> PersonRow:
+def _publish_person(
+    uow: UnitOfWork, key: PersonKey, before: Person, derived: DerivedPerson, identity: Identity
+) -> PersonRow:
     """Emit the event for any change, and return the row to store."""
     event = event_for_change(before, derived.person)
     changed = event is not None or before.state != derived.person.state
@@ -180,7 +194,9 @@ def _latest_cause(org_unit: OrgUnit, cause: Cause) -> Cause:
     return cause if cause.file_no >= newest.file_no else Cause("feed", newest.file, newest.file_no)
 
 
-def _publish_org_unit(uow: UnitOfWork, key: OrgUnitKey, before: StoredItem, item: OrgUnitDetails, cause: Cause) -> StoredItem:
+def _publish_org_unit(
+    uow: UnitOfWork, key: OrgUnitKey, before: StoredItem, item: OrgUnitDetails, cause: Cause
+) -> StoredItem:
     """Emit the event for any change, and return the item to store.
 
     A deleted unit is published under its last name. One that has never been active is not published.

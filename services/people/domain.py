@@ -12,17 +12,24 @@ import msgspec
 
 from services.people.derivation.hierarchy import NO_ORG_UNITS, OrgUnits
 from services.people.derivation.jobs import (
-    current_assignments,
-    org_unit_details,
     build_jobs,
-    main_assignment,
-    position_name,
     build_post,
+    current_assignments,
+    main_assignment,
+    org_unit_details,
+    position_name,
     staff_group_and_role,
 )
 from services.people.derivation.non_staff import derive_non_staff
-from services.people.derivation.result import DEFAULT_RULES, FEED_STREAM, DerivedPerson, DerivationRules, latest_cause
-from services.people.derivation.slices import END_OF_TIME, LEFT_TYPES, AssignmentSlice, NonStaff, PersonSlice, parse_facts
+from services.people.derivation.result import DEFAULT_RULES, FEED_STREAM, DerivationRules, DerivedPerson, latest_cause
+from services.people.derivation.slices import (
+    END_OF_TIME,
+    LEFT_TYPES,
+    AssignmentSlice,
+    NonStaff,
+    PersonSlice,
+    parse_facts,
+)
 from shared import events
 from shared.facts import Fact
 
@@ -39,7 +46,11 @@ class _PersonInputs:
 
 
 def derive_person(
-    person_id: str, facts: Sequence[Fact], day: date, places: OrgUnits = NO_ORG_UNITS, rules: DerivationRules = DEFAULT_RULES
+    person_id: str,
+    facts: Sequence[Fact],
+    day: date,
+    places: OrgUnits = NO_ORG_UNITS,
+    rules: DerivationRules = DEFAULT_RULES,
 ) -> DerivedPerson:
     """Derive a person from their live facts as of ``day``, ignoring facts of other entities.
 
@@ -53,7 +64,9 @@ def derive_person(
     current = _current_slice(people, day)
     person = events.Person(person_id=person_id, state="unknown")
     if current is not None:
-        person = _build_person(_PersonInputs(current, current_assignments(assignments, day), assignments, places, day), rules)
+        person = _build_person(
+            _PersonInputs(current, current_assignments(assignments, day), assignments, places, day), rules
+        )
     return DerivedPerson(person, latest_cause(FEED_STREAM, facts, places), _next_change_day(people, assignments, day))
 
 
@@ -130,12 +143,18 @@ def _assignments_for_restriction(inputs: _PersonInputs, state: str) -> list[Assi
 
     For a leaver that is every assignment they have had. For an employee between jobs it is the last one.
     """
-    begun = [assignment for assignment in inputs.assignments if assignment.of_employment and assignment.effective_start <= inputs.day]
+    begun = [
+        assignment
+        for assignment in inputs.assignments
+        if assignment.of_employment and assignment.effective_start <= inputs.day
+    ]
     if state == "leaver":
         return begun
     if state == "applicant" and not inputs.current.employed:
         return [assignment for assignment in inputs.live if assignment.in_scope_application]
-    return [assignment for assignment in inputs.live if assignment.employs] or sorted(begun, key=lambda assignment: assignment.effective_start)[-1:]
+    return [assignment for assignment in inputs.live if assignment.employs] or sorted(
+        begun, key=lambda assignment: assignment.effective_start
+    )[-1:]
 
 
 def _current_slice(people: Sequence[PersonSlice], day: date) -> PersonSlice | None:

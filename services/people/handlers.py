@@ -9,10 +9,9 @@ from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.people import org_units
-from services.people import store
-from services.people.deriver import NO_CAUSE, PersonDeriver
+from services.people import org_units, store
 from services.people.commands import PeopleCommands
+from services.people.deriver import NO_CAUSE, PersonDeriver
 from services.people.duplicates import references
 from services.people.org_units import OrgUnitKey
 from services.people.record_parsing import parse_deletion, parse_fact
@@ -21,8 +20,8 @@ from services.people.store import PersonKey
 from shared import records
 from shared.accounting import Fate
 from shared.config import BridgeConfig
-from shared.db.facts import FactStore
 from shared.db.changed_facts import select_changed_facts
+from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause
 from shared.facts import Deletion, Fact
@@ -54,7 +53,9 @@ class PeopleHandlers:
         batch = records.sort_out(messages, parse_fact, parse_deletion)
         async with self._work.reading() as connection:
             former = await self._assignment_owners(connection, batch.facts)
-        stored = await self._facts.commit(self._work.engine, batch, store.enqueue_former_owners, references.normalise_references)
+        stored = await self._facts.commit(
+            self._work.engine, batch, store.enqueue_former_owners, references.normalise_references
+        )
         async with self._work.unit() as uow:
             changed_facts = await select_changed_facts(uow.connection, self._work.ledger, batch, stored)
             affected = await self._find_affected_people(uow, batch, changed_facts, former)
@@ -126,7 +127,10 @@ def _newest_files(batch: Batch) -> dict[str, Cause]:
 def _affected_org_units(batch: Batch, changed_facts: Sequence[tuple[Record, Fact]]) -> dict[OrgUnitKey, Cause]:
     """Return the positions and organisations that a batch changes, each with its newest file."""
     causes: dict[OrgUnitKey, Cause] = {}
-    changes: list[Fact | Deletion] = [*(fact for _, fact in changed_facts), *(deletion for _, deletion in batch.deletions)]
+    changes: list[Fact | Deletion] = [
+        *(fact for _, fact in changed_facts),
+        *(deletion for _, deletion in batch.deletions),
+    ]
     for change in changes:
         if change.entity in ORG_UNIT_COLUMNS:
             key, version = (change.vpd, change.entity, change.key), change.version

@@ -3,19 +3,19 @@
 from services.people import attention, handlers
 from services.people.api import make_router
 from services.people.handlers import PeopleHandlers
-from services.people.subject_access import PERSONAL_DATA
-from services.people.schema import METADATA
 from services.people.republish import PUBLISHERS
-from shared.bundles import unchanged_filter
+from services.people.schema import METADATA
+from services.people.subject_access import PERSONAL_DATA
 from shared.messaging.consumer import Consumer
-from shared.nights import runner
-from shared.nights.tasks import create_new_day_task
-from shared.nights.runner import Scheduler
-from shared.subject_access import add_export_route
-from shared.retelling import republisher as retelling
-from shared.retelling.republisher import StateRepublisher
-from shared.service.component import Component, Context, BackgroundTask
-from shared.service.runtime import serve
+from shared.platform.bundles import unchanged_filter
+from shared.platform.republish import republisher as retelling
+from shared.platform.republish.republisher import StateRepublisher
+from shared.platform.scheduler import runner
+from shared.platform.scheduler.runner import Scheduler
+from shared.platform.scheduler.tasks import create_new_day_task
+from shared.platform.service.component import BackgroundTask, Component, Context
+from shared.platform.service.runtime import serve
+from shared.platform.subject_access import add_export_route
 
 NAME = "people"
 
@@ -24,14 +24,22 @@ def build(context: Context) -> Component:
     """Build the service."""
     people = PeopleHandlers(context.work, context.config)
     bundles = unchanged_filter.UnchangedRecordFilter(NAME, context.work)
-    scheduler = Scheduler(context.work, context.config.trusts, [create_new_day_task(people.tick, context.work.prune_counters)], METADATA)
+    scheduler = Scheduler(
+        context.work, context.config.trusts, [create_new_day_task(people.tick, context.work.prune_counters)], METADATA
+    )
     republisher = StateRepublisher(context.work, context.broker, context.config.trusts, PUBLISHERS, METADATA)
     return Component(
         name=NAME,
         work=context.work,
         consumers=(
             Consumer(context.broker, handlers.QUEUE, people.on_records, context.work.dead_letter, lanes=context.lanes),
-            Consumer(context.broker, handlers.BUNDLES_QUEUE, bundles.on_bundles, bundles.handle_failure, batch=unchanged_filter.BUNDLES_PER_BATCH),
+            Consumer(
+                context.broker,
+                handlers.BUNDLES_QUEUE,
+                bundles.on_bundles,
+                bundles.handle_failure,
+                batch=unchanged_filter.BUNDLES_PER_BATCH,
+            ),
         ),
         jobs=(
             BackgroundTask("tick", people.tick),
@@ -41,7 +49,9 @@ def build(context: Context) -> Component:
         nights=scheduler,
         retelling=republisher,
         attention=attention.find_issues,
-        build_router=lambda: add_export_route(make_router(context.reader, people.commands), NAME, context.reader, PERSONAL_DATA),
+        build_router=lambda: add_export_route(
+            make_router(context.reader, people.commands), NAME, context.reader, PERSONAL_DATA
+        ),
     )
 
 

@@ -8,7 +8,7 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.people.derivation.hierarchy import OrgUnitDetails, OrgUnit, derive_org_unit
+from services.people.derivation.hierarchy import OrgUnit, OrgUnitDetails, derive_org_unit
 from services.people.schema import HIERARCHY
 from shared.db.bulk import build_bulk_insert
 from shared.events import Cause
@@ -25,7 +25,9 @@ class StoredItem(msgspec.Struct, frozen=True, gc=False):
     revision: int
 
 
-async def derive_org_units(connection: AsyncConnection, keys: Iterable[OrgUnitKey], day: date) -> dict[OrgUnitKey, OrgUnit]:
+async def derive_org_units(
+    connection: AsyncConnection, keys: Iterable[OrgUnitKey], day: date
+) -> dict[OrgUnitKey, OrgUnit]:
     """Derive org units from their live facts as of ``day``, omitting those with no facts."""
     ordered = sorted(set(keys))
     if not ordered:
@@ -43,7 +45,10 @@ async def lock_items(connection: AsyncConnection, keys: Iterable[OrgUnitKey]) ->
     columns = _columns(sorted(set(keys)))
     await connection.execute(_CREATE, columns)
     rows = await connection.execute(_LOCK, columns)
-    return {(row.vpd, row.kind, row.key): StoredItem(msgspec.convert(row.item, OrgUnitDetails), row.revision) for row in rows}
+    return {
+        (row.vpd, row.kind, row.key): StoredItem(msgspec.convert(row.item, OrgUnitDetails), row.revision)
+        for row in rows
+    }
 
 
 async def save_items(connection: AsyncConnection, rows: Sequence[tuple[OrgUnitKey, StoredItem, date | None]]) -> None:

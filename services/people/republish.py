@@ -11,14 +11,16 @@ from services.people.schema import HIERARCHY, METADATA, PEOPLE
 from shared import events
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import Cause
-from shared.retelling.outcomes import create_outcome_publisher
-from shared.retelling.republisher import StatePublisher
+from shared.platform.republish.outcomes import create_outcome_publisher
+from shared.platform.republish.republisher import StatePublisher
 
 
 async def publish_people(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
     """Publish a page of people, ordered by person ID."""
     condition = (PEOPLE.c.vpd == vpd) & (PEOPLE.c.person_id > after)
-    rows = (await uow.connection.execute(select(PEOPLE).where(condition).order_by(PEOPLE.c.person_id).limit(limit))).all()
+    rows = (
+        await uow.connection.execute(select(PEOPLE).where(condition).order_by(PEOPLE.c.person_id).limit(limit))
+    ).all()
     for row in rows:
         person = msgspec.convert(row.person, events.Person)
         if event := event_for_state(person):

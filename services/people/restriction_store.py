@@ -8,8 +8,8 @@ from sqlalchemy import Row, insert, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.schema import ACTIONS, RESTRICTIONS
+from shared.common.credentials import describe_credential
 from shared.config.people import PeopleSettings
-from shared.service.credentials import describe_credential
 
 
 async def lock_shared(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, PeopleSettings]:
@@ -22,10 +22,24 @@ async def lock_shared(connection: AsyncConnection, vpds: Iterable[str]) -> dict[
 
 
 async def apply_first(
-    connection: AsyncConnection, vpd: str, settings: PeopleSettings, who: str, why: str, at: datetime, *, publish_ni_numbers: bool
+    connection: AsyncConnection,
+    vpd: str,
+    settings: PeopleSettings,
+    who: str,
+    why: str,
+    at: datetime,
+    *,
+    publish_ni_numbers: bool,
 ) -> None:
     """Store a trust's first restriction and NI number setting, unless it already has one."""
-    params = {"vpd": vpd, "content": serialise_settings(settings), "who": who, "why": why, "at": at, "ni": publish_ni_numbers}
+    params = {
+        "vpd": vpd,
+        "content": serialise_settings(settings),
+        "who": who,
+        "why": why,
+        "at": at,
+        "ni": publish_ni_numbers,
+    }
     await connection.execute(_INSERT_FIRST, params)
 
 

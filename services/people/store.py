@@ -8,7 +8,7 @@ import msgspec
 from sqlalchemy import func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.people.schema import REDERIVE_QUEUE, METADATA, PEOPLE, SCHEMA
+from services.people.schema import METADATA, PEOPLE, REDERIVE_QUEUE, SCHEMA
 from shared.db.bulk import build_bulk_insert
 from shared.events import Cause, Person
 from shared.facts import Version
@@ -123,7 +123,9 @@ async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, int
 
 async def get_person(connection: AsyncConnection, vpd: str, person_id: str) -> dict[str, Any] | None:
     """Return one derived person, or None."""
-    stored = await connection.scalar(select(PEOPLE.c.person).where(PEOPLE.c.vpd == vpd, PEOPLE.c.person_id == person_id))
+    stored = await connection.scalar(
+        select(PEOPLE.c.person).where(PEOPLE.c.vpd == vpd, PEOPLE.c.person_id == person_id)
+    )
     return dict(stored) if stored else None
 
 
@@ -188,7 +190,10 @@ _MERGE: Final = (
 )
 
 _ENQUEUE: Final = build_bulk_insert(
-    REDERIVE_QUEUE, ("vpd", "person_id", "file", "file_no"), on_conflict="update", update_if="held.file_no < excluded.file_no"
+    REDERIVE_QUEUE,
+    ("vpd", "person_id", "file", "file_no"),
+    on_conflict="update",
+    update_if="held.file_no < excluded.file_no",
 )
 
 _ENQUEUE_TRUST: Final = text(

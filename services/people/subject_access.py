@@ -4,10 +4,20 @@ from typing import Final
 
 from sqlalchemy import ColumnElement, any_, func
 
-from services.people.schema import ACTIONS, REDERIVE_QUEUE, DELETIONS, DUPLICATES, FACTS, PEOPLE
-from shared.subject_access import KEPT_INDEFINITELY, KEPT_WHILE_CURRENT, PersonalDataTable, DataSubject, by_deleted_key, by_owner, by_person
+from services.people.schema import ACTIONS, DELETIONS, DUPLICATES, FACTS, PEOPLE, REDERIVE_QUEUE
+from shared.platform.subject_access import (
+    KEPT_INDEFINITELY,
+    KEPT_WHILE_CURRENT,
+    DataSubject,
+    PersonalDataTable,
+    by_deleted_key,
+    by_owner,
+    by_person,
+)
 
-_FACTS_DESCRIPTION: Final = "what ESR and the trust's own lists said, each fact with the file and line that said it last"
+_FACTS_DESCRIPTION: Final = (
+    "what ESR and the trust's own lists said, each fact with the file and line that said it last"
+)
 
 
 def _in_pair(who: DataSubject) -> ColumnElement[bool]:
@@ -21,8 +31,20 @@ def _is_action_subject(who: DataSubject) -> ColumnElement[bool]:
 PERSONAL_DATA: Final = (
     PersonalDataTable(FACTS, _FACTS_DESCRIPTION, KEPT_INDEFINITELY, by_owner(FACTS)),
     PersonalDataTable(DELETIONS, "facts that ESR took back", KEPT_INDEFINITELY, by_deleted_key(DELETIONS, FACTS)),
-    PersonalDataTable(PEOPLE, "what the person is today, worked out from the facts", KEPT_WHILE_CURRENT, by_person(PEOPLE), ("identity",)),
-    PersonalDataTable(REDERIVE_QUEUE, "that the person is to be worked out again", "for seconds", by_person(REDERIVE_QUEUE)),
-    PersonalDataTable(DUPLICATES, "records that may be the same human, and what was decided about it", KEPT_INDEFINITELY, _in_pair),
-    PersonalDataTable(ACTIONS, "what operators decided about the person, when and why", KEPT_INDEFINITELY, _is_action_subject),
+    PersonalDataTable(
+        PEOPLE,
+        "what the person is today, worked out from the facts",
+        KEPT_WHILE_CURRENT,
+        by_person(PEOPLE),
+        ("identity",),
+    ),
+    PersonalDataTable(
+        REDERIVE_QUEUE, "that the person is to be worked out again", "for seconds", by_person(REDERIVE_QUEUE)
+    ),
+    PersonalDataTable(
+        DUPLICATES, "records that may be the same human, and what was decided about it", KEPT_INDEFINITELY, _in_pair
+    ),
+    PersonalDataTable(
+        ACTIONS, "what operators decided about the person, when and why", KEPT_INDEFINITELY, _is_action_subject
+    ),
 )

@@ -87,7 +87,9 @@ async def _describe_pairs(
 ) -> list[dict[str, Any]]:
     people = {(vpd, member) for row in rows for member in (row.person_id, row.other_person_id)}
     live_facts = await facts.load_live(connection, people)
-    states = {member: (await store.get_person(connection, vpd, member) or {}).get("state", "unknown") for _, member in people}
+    states = {
+        member: (await store.get_person(connection, vpd, member) or {}).get("state", "unknown") for _, member in people
+    }
     return [
         {
             "person_id": row.person_id,
@@ -98,7 +100,8 @@ async def _describe_pairs(
             "why": row.why,
             "decided_at": row.decided_at.isoformat() if row.decided_at else None,
             "people": [
-                {"person_id": member, "state": states[member]} | (_comparison_fields(live_facts.get((vpd, member), ())) if reveal else {})
+                {"person_id": member, "state": states[member]}
+                | (_comparison_fields(live_facts.get((vpd, member), ())) if reveal else {})
                 for member in (row.person_id, row.other_person_id)
             ],
         }

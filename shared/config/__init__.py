@@ -11,8 +11,8 @@ from shared.config.bridge import (
     Weekday,
     explain,
 )
-from shared.config.notifications import TimeOfDay
 from shared.config.loading import load_config
+from shared.config.notifications import TimeOfDay
 
 __all__ = [
     "WEEKDAYS",

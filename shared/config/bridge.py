@@ -16,6 +16,7 @@ from pydantic import (
     model_validator,
 )
 
+from shared.common.config_types.connections import Connection
 from shared.config.accounts import AccountPolicy
 from shared.config.compliance import ComplianceSettings
 from shared.config.console import ConsoleSettings
@@ -23,7 +24,6 @@ from shared.config.lms import LmsSettings
 from shared.config.notifications import NotificationChannel, TimeOfDay
 from shared.config.people import PeopleSettings
 from shared.config.secret_file import Sender
-from shared.config_types.connections import Connection
 
 Vpd = Annotated[str, StringConstraints(pattern=r"^[0-9]{3,4}$")]
 """Virtual Private Database number of an employer: three digits in Generic Outbound files, up to four elsewhere."""

@@ -4,7 +4,7 @@ from typing import Annotated, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
-from shared.cstf import SUBJECTS
+from shared.formats.cstf import SUBJECTS
 
 FilterValue = Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=240)]
 
@@ -29,7 +29,7 @@ class ComplianceRule(_Section):
     """
 
     subject: str = ""
-    """A key of ``shared.cstf.SUBJECTS``."""
+    """A key of ``shared.formats.cstf.SUBJECTS``."""
     level: str = Field(default="", max_length=20)
     """A level of the subject; empty: any will do."""
     competence: str = Field(default="", max_length=700)

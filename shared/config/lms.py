@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar
 
 from pydantic import BaseModel, Field, create_model, model_validator
 
-from shared.config_types.connections import Connection
+from shared.common.config_types.connections import Connection
 from shared.lms.product import Capability, Driver
 from shared.lms.registry import DEFAULT_DRIVER, PRODUCTS, get_driver, list_drivers, list_feeds
 from shared.lms.settings import Routing, Section, SiteSettings

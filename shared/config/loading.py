@@ -12,8 +12,8 @@ from shared.config.console import ConsoleSettings
 from shared.config.validation_errors import SettingsError, convert_validation_error, describe_duplicate_key
 from shared.config.yaml_file import UnreadableSettingsError, read_yaml_file
 from shared.errors import ConfigurationError
-from shared.saved.names import is_ignored_name
-from shared.saved.yaml_reader import LineMap, KeyPath, DuplicateKey
+from shared.formats.parsing.names import is_ignored_name
+from shared.formats.parsing.yaml_reader import DuplicateKey, KeyPath, LineMap
 
 TRUSTS: Final = "trusts"
 TRUSTS_FROM: Final = "trusts_from"
@@ -63,7 +63,9 @@ def read_settings(path: Path) -> LoadedSettings:
         document = read_yaml_file(path)
     except UnreadableSettingsError as error:
         return LoadedSettings(path, faults=(error.fault,))
-    if duplicates := [describe_duplicate_key(duplicate, path) for duplicate in document.duplicates if not _is_within_trust(duplicate)]:
+    if duplicates := [
+        describe_duplicate_key(duplicate, path) for duplicate in document.duplicates if not _is_within_trust(duplicate)
+    ]:
         return LoadedSettings(path, faults=tuple(duplicates))  # a duplicate key may hide a trust
     data, lines = document.data, document.lines()
     if not isinstance(data, dict):
@@ -79,8 +81,12 @@ def read_settings(path: Path) -> LoadedSettings:
     rest = data | ({TRUSTS: []} if isinstance(trust_list, list) or (trust_list is None and folder) else {})
     errors += _validate_top_level(path, rest, lines)
     if not sections and not errors:
-        errors.append(SettingsError(str(path), lines.line_of((TRUSTS,)), TRUSTS, "there is no trust", "Add one, with its 'vpd'."))
-    return LoadedSettings(path, _reject_duplicate_trusts(sections), _parse_console(data.get("console")), tuple(errors), folder)
+        errors.append(
+            SettingsError(str(path), lines.line_of((TRUSTS,)), TRUSTS, "there is no trust", "Add one, with its 'vpd'.")
+        )
+    return LoadedSettings(
+        path, _reject_duplicate_trusts(sections), _parse_console(data.get("console")), tuple(errors), folder
+    )
 
 
 def load_config(path: Path) -> BridgeConfig:
@@ -130,7 +136,9 @@ def _parse_section(file: Path, place: KeyPath, data: Any, lines: LineMap) -> Tru
     try:
         return TrustSection(file, place, lines, vpd, TrustConfig.model_validate(data))
     except ValidationError as error:
-        return TrustSection(file, place, lines, vpd, faults=convert_validation_error(error, TrustConfig, file, lines, place))
+        return TrustSection(
+            file, place, lines, vpd, faults=convert_validation_error(error, TrustConfig, file, lines, place)
+        )
 
 
 def _is_within_trust(repeated: DuplicateKey) -> bool:
@@ -144,7 +152,9 @@ def _add_duplicate_errors(section: TrustSection, repeated: tuple[DuplicateKey, .
     own = [duplicate for duplicate in repeated if duplicate.place[:depth] == section.place]
     if any(len(duplicate.place) == depth + 1 for duplicate in own):
         section = replace(section, vpd="", trust=None)  # a missing dash may have merged two trusts
-    return replace(section, faults=(*section.faults, *(describe_duplicate_key(duplicate, section.file) for duplicate in own)))
+    return replace(
+        section, faults=(*section.faults, *(describe_duplicate_key(duplicate, section.file) for duplicate in own))
+    )
 
 
 def _reject_duplicate_trusts(sections: list[TrustSection]) -> tuple[TrustSection, ...]:

@@ -13,12 +13,12 @@ import yaml
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints, ValidationError, model_validator
 
 from shared.codes import Code
+from shared.common.config_types.days import Day
 from shared.config.bridge import Direction, Mapping, explain
 from shared.config.validation_errors import convert_validation_error, describe_duplicate_key
-from shared.config_types.days import Day
-from shared.cstf import SUBJECTS, parse_core_skill
 from shared.errors import DecisionError
-from shared.saved.yaml_reader import InvalidYamlError, read_yaml
+from shared.formats.cstf import SUBJECTS, parse_core_skill
+from shared.formats.parsing.yaml_reader import InvalidYamlError, read_yaml
 
 TrainingSource = Literal["own", "brought_before_hire", "brought_after_hire"]
 """The origin of training: this trust, or another employer through Inter Authority Transfer."""
@@ -45,7 +45,7 @@ class AcceptanceRule(Acceptance):
     """An acceptance for a subject, for one level of it, or, with neither, for everything."""
 
     subject: str = ""
-    """A key of ``shared.cstf.SUBJECTS``; empty: any competence."""
+    """A key of ``shared.formats.cstf.SUBJECTS``; empty: any competence."""
     level: str = ""
     """A level of the subject; empty: each."""
 
@@ -241,7 +241,9 @@ def mappings_from_yaml(text: str) -> MappingSet:
     except ValidationError as error:
         errors += convert_validation_error(error, MappingSet, Path(), document.lines())
     if errors:
-        details = "; ".join(f"line {problem.line}: {problem.place}: {problem.text}. {problem.remedy}".rstrip(". ") for problem in errors)
+        details = "; ".join(
+            f"line {problem.line}: {problem.place}: {problem.text}. {problem.remedy}".rstrip(". ") for problem in errors
+        )
         raise DecisionError(f"the mappings are not as they should be: {details}")
     return mapping_set
 

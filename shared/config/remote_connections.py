@@ -1,8 +1,8 @@
 """The file connections of all trusts in ``bridge.yaml``."""
 
+from shared.common.config_types.connections import Connection
 from shared.config.bridge import BridgeConfig
-from shared.config_types.connections import Connection
-from shared.transport.poller import PollTarget
+from shared.network.transport.poller import PollTarget
 
 
 def list_remote_connections(config: BridgeConfig) -> dict[PollTarget, Connection]:

@@ -8,7 +8,7 @@ from typing import Annotated, Final, Self
 from pydantic import BaseModel, ConfigDict, StringConstraints
 
 from shared.errors import ConfigurationError
-from shared.saved.secrets import read_secret
+from shared.formats.parsing.secrets import read_secret
 
 MIN_TOKEN_CHARACTERS: Final = 20
 

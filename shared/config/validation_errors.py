@@ -9,7 +9,7 @@ from typing import Any, Final, get_args
 from pydantic import BaseModel, ValidationError
 from pydantic_core import ErrorDetails
 
-from shared.saved.yaml_reader import LineMap, KeyPath, DuplicateKey
+from shared.formats.parsing.yaml_reader import DuplicateKey, KeyPath, LineMap
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +58,9 @@ def describe_duplicate_key(repeated: DuplicateKey, file: Path) -> SettingsError:
     return SettingsError(str(file), repeated.line, ".".join(map(str, repeated.place)), repeated.text, repeated.remedy)
 
 
-def _convert_detail(detail: ErrorDetails, model: type[BaseModel], file: Path, lines: LineMap, prefix: KeyPath) -> SettingsError:
+def _convert_detail(
+    detail: ErrorDetails, model: type[BaseModel], file: Path, lines: LineMap, prefix: KeyPath
+) -> SettingsError:
     key_path = detail["loc"]
     remedy = _REMEDIES.get(detail["type"], "")
     if detail["type"] == "extra_forbidden":

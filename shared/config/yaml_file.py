@@ -3,8 +3,8 @@
 from pathlib import Path
 
 from shared.config.validation_errors import SettingsError
-from shared.saved.text import NotTextError, read_text
-from shared.saved.yaml_reader import InvalidYamlError, YamlDocument, read_yaml
+from shared.formats.parsing.text import NotTextError, read_text
+from shared.formats.parsing.yaml_reader import InvalidYamlError, YamlDocument, read_yaml
 
 
 class UnreadableSettingsError(Exception):

@@ -5,7 +5,6 @@ from typing import Any, Final, Literal
 
 from pydantic import ConfigDict, Field
 
-from shared.choices import MAX_ROWS
 from shared.contracts.base import (
     MAX_BIGINT,
     TRUST,
@@ -20,6 +19,7 @@ from shared.contracts.base import (
     SampleLimit,
     Timestamp,
 )
+from shared.contracts.choices import MAX_ROWS
 from shared.contracts.operation import Audit, Operation
 
 

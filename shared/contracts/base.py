@@ -5,7 +5,7 @@ from typing import Annotated, Any, Final
 
 from pydantic import BaseModel, ConfigDict, Field, PlainSerializer, WithJsonSchema
 
-from shared.choices import MAX_ROWS
+from shared.contracts.choices import MAX_ROWS
 
 TRUST: Final = "/v1/trusts/{vpd}"
 """The path under which a trust's routes are served."""

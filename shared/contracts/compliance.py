@@ -5,8 +5,8 @@ from typing import Final, Literal
 
 from pydantic import Field
 
-from shared.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
 from shared.contracts.base import TRUST, RequestModel, ResponseModel
+from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
 from shared.contracts.operation import Audit, Operation
 
 
@@ -41,7 +41,9 @@ class PeopleQuery(ExportQuery):
     """Which requirements to list. Revealing names is audited."""
 
     status: ComplianceStatus = "lacking"
-    limit: int | None = Field(default=None, ge=1, le=MAX_COMPLIANCE_ROWS, description="By default 1000 as JSON, otherwise all.")
+    limit: int | None = Field(
+        default=None, ge=1, le=MAX_COMPLIANCE_ROWS, description="By default 1000 as JSON, otherwise all."
+    )
     reveal: bool = False
 
 

@@ -5,7 +5,6 @@ from typing import Final, Literal
 
 from pydantic import Field
 
-from shared.choices import MAX_COMPLETION_HISTORIES, MAX_ROWS
 from shared.contracts.base import (
     TRUST,
     Counts,
@@ -18,6 +17,7 @@ from shared.contracts.base import (
     ResponseModel,
     Timestamp,
 )
+from shared.contracts.choices import MAX_COMPLETION_HISTORIES, MAX_ROWS
 from shared.contracts.operation import Operation
 
 

@@ -4,9 +4,9 @@ from typing import Annotated, Final
 
 from pydantic import Field
 
-from shared.attention.issues import IssueKind
 from shared.contracts.base import TRUST, NoParameters, Reason, ResponseModel, Timestamp
 from shared.contracts.common import PendingResync, PersonalData
+from shared.contracts.issues import IssueKind
 from shared.contracts.operation import Audit, Operation
 
 

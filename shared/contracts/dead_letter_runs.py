@@ -4,8 +4,8 @@ from typing import Final, Literal
 
 from pydantic import Field
 
-from shared.choices import DEFAULT_PAGE_SIZE
 from shared.contracts.base import TRUST, Counts, Limit, NoParameters, Reason, RequestModel, ResponseModel, Timestamp
+from shared.contracts.choices import DEFAULT_PAGE_SIZE
 from shared.contracts.dead_letters import LetterSelection, SearchTerm
 from shared.contracts.operation import Audit, Operation
 

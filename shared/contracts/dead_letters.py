@@ -4,8 +4,8 @@ from typing import Annotated, Any, Final, Literal
 
 from pydantic import AwareDatetime, Field
 
-from shared.choices import DEFAULT_PAGE_SIZE, DeadLetterState
 from shared.contracts.base import TRUST, Attributed, Limit, NoParameters, Reason, RequestModel, ResponseModel, Timestamp
+from shared.contracts.choices import DEFAULT_PAGE_SIZE, DeadLetterState
 from shared.contracts.operation import Audit, Operation
 
 SearchTerm = Annotated[str, Field(max_length=200)]

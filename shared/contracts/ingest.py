@@ -5,7 +5,6 @@ from typing import Final, Literal
 
 from pydantic import Field
 
-from shared.choices import DEFAULT_PAGE_SIZE, FileStatus
 from shared.contracts.base import (
     TRUST,
     Attributed,
@@ -18,6 +17,7 @@ from shared.contracts.base import (
     ResponseModel,
     Timestamp,
 )
+from shared.contracts.choices import DEFAULT_PAGE_SIZE, FileStatus
 from shared.contracts.operation import Audit, Operation
 
 MAX_FEED_DAYS: Final = 60

@@ -12,10 +12,10 @@ from sqlalchemy.engine import ExceptionContext
 from sqlalchemy.event import listen
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_engine
 
-from shared.db.url import parse_database_url
+from shared.common.transient_errors import get_sqlstate
 from shared.db.rights.roles import DEFAULT_ROLES
 from shared.db.session import TypeCachingConnection
-from shared.transient_errors import get_sqlstate
+from shared.db.url import parse_database_url
 
 STATEMENT_TIMEOUT_SECONDS: Final = 60
 """A statement that takes longer is cancelled and retried, so nothing hangs."""
@@ -111,5 +111,7 @@ class TrustReader:
     async def trust(self, vpd: str) -> AsyncIterator[AsyncConnection]:
         """Yield a read-only connection that sees only the rows of trust ``vpd``."""
         async with self._engine.begin() as connection:
-            await connection.execute(_RESTRICT_TO_TRUST, {"vpd": vpd, "default_reader": DEFAULT_ROLES.reader(self._service)})
+            await connection.execute(
+                _RESTRICT_TO_TRUST, {"vpd": vpd, "default_reader": DEFAULT_ROLES.reader(self._service)}
+            )
             yield connection

@@ -79,7 +79,9 @@ class FactStore:
                 await connection.execute(_SET_ASYNC_COMMIT)
             if prepare_batch:
                 await prepare_batch(connection, batch)
-            lost = await self.delete_replaced(connection, [fact for record, fact in batch.facts if record.message.replay])
+            lost = await self.delete_replaced(
+                connection, [fact for record, fact in batch.facts if record.message.replay]
+            )
             await self.delete(connection, [deletion for _, deletion in batch.deletions])
             stored = await self.save(connection, [fact for _, fact in batch.facts])
             results = zip(batch.facts, stored, strict=True)
@@ -88,7 +90,9 @@ class FactStore:
                 await schedule_derivation(connection, lost)
             return stored
 
-    async def delete_replaced(self, connection: AsyncConnection, facts: Sequence[Fact]) -> dict[tuple[str, str], Version]:
+    async def delete_replaced(
+        self, connection: AsyncConnection, facts: Sequence[Fact]
+    ) -> dict[tuple[str, str], Version]:
         """Delete stored facts with the same key and version but other content; return their owners."""
         if not facts:
             return {}

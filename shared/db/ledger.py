@@ -52,7 +52,9 @@ class OutcomeLedger:
         await self._save(connection, blocks)
         return results
 
-    async def adopt(self, connection: AsyncConnection, published: Iterable[tuple[FileKey, LineFate]]) -> list[OutcomeChange]:
+    async def adopt(
+        self, connection: AsyncConnection, published: Iterable[tuple[FileKey, LineFate]]
+    ) -> list[OutcomeChange]:
         """Apply outcomes that the lines' owners published; return those that changed something."""
         by_block_key: dict[tuple[str, str, int], list[LineFate]] = defaultdict(list)
         for (vpd, file), outcome in published:

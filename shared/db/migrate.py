@@ -16,13 +16,13 @@ from sqlalchemy import Connection, MetaData, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from shared.common.transient_errors import classify_error, get_sqlstate
 from shared.db import locks
 from shared.db.engine import make_engine
 from shared.db.releases import MIGRATION_PACKAGES, SERVICES, SETTINGS
 from shared.db.rights import grants
 from shared.db.rights.roles import DEFAULT_ROLES, Roles, claim_roles
 from shared.errors import ConfigurationError, DatabaseBusyError
-from shared.transient_errors import classify_error, get_sqlstate
 
 __all__ = ["build_alembic_config", "login", "migrate", "migrate_at", "run_environment"]
 
@@ -118,7 +118,9 @@ async def _migrate_settings(engine: AsyncEngine, roles: Roles) -> None:
         await _retry_on_lock_timeout(engine, SETTINGS, step)
 
 
-async def _retry_on_lock_timeout(engine: AsyncEngine, schema: str, step: Callable[[AsyncConnection], Awaitable[None]]) -> None:
+async def _retry_on_lock_timeout(
+    engine: AsyncEngine, schema: str, step: Callable[[AsyncConnection], Awaitable[None]]
+) -> None:
     """Run a step, retrying while it conflicts with other locks. Committed parts are not repeated."""
     for _ in range(MAX_ATTEMPTS):
         try:

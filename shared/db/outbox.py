@@ -130,7 +130,11 @@ class Outbox:
         if self._queue_full and len(rows) == SWEEP_ROWS:
             self._cursor = (rows[-1].vpd, rows[-1].id)
         elif self._queue_full:
-            self._queue_full, self._cursor, self._retry_at = False, _START_CURSOR, time.monotonic() + FULL_QUEUE_DELAY_SECONDS
+            self._queue_full, self._cursor, self._retry_at = (
+                False,
+                _START_CURSOR,
+                time.monotonic() + FULL_QUEUE_DELAY_SECONDS,
+            )
             raise BrokerRefusedError(_QUEUE_FULL_MESSAGE)
         return len(published)
 
@@ -171,4 +175,6 @@ class Outbox:
         return [(row.vpd, row.id) for row in rows]
 
     async def _finish_rows(self, connection: AsyncConnection, keys: Sequence[tuple[str, int]]) -> None:
-        await connection.execute(self._mark_published, {"vpd": [vpd for vpd, _ in keys], "id": [number for _, number in keys]})
+        await connection.execute(
+            self._mark_published, {"vpd": [vpd for vpd, _ in keys], "id": [number for _, number in keys]}
+        )

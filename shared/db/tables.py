@@ -21,7 +21,7 @@ from sqlalchemy import (
 )
 from sqlalchemy.dialects.postgresql import INT4MULTIRANGE, JSONB
 
-from shared.service.credentials import get_credential
+from shared.common.credentials import get_credential
 
 
 def outbox(metadata: MetaData) -> Table:
@@ -90,7 +90,7 @@ def deletions(metadata: MetaData) -> Table:
 
 
 def nights(metadata: MetaData) -> Table:
-    """A service's scheduled steps, one row per step and day: see ``shared.nights``."""
+    """A service's scheduled steps, one row per step and day: see ``shared.platform.scheduler``."""
     return Table(
         "nights",
         metadata,
@@ -137,7 +137,7 @@ def night_runs(metadata: MetaData) -> Table:
 
 
 def retellings(metadata: MetaData) -> Table:
-    """The parts of a trust's state that are waiting to be republished: see ``shared.retelling``."""
+    """The parts of a trust's state that are waiting to be republished: see ``shared.platform.republish``."""
     return Table(
         "retellings",
         metadata,
@@ -151,7 +151,7 @@ def retellings(metadata: MetaData) -> Table:
 
 
 def told(metadata: MetaData) -> Table:
-    """Sequence counters for the events derived from each file: see ``shared.db.numbered.sequencer``."""
+    """Sequence counters for the events derived from each file: see ``shared.db.sequencing.sequencer``."""
     return Table(
         "told",
         metadata,
@@ -169,7 +169,7 @@ def told(metadata: MetaData) -> Table:
 
 
 def gates(metadata: MetaData) -> Table:
-    """The newest file of each stream whose events have all been received: see ``shared.db.numbered.barrier``."""
+    """The newest file of each stream whose events have all been received: see ``shared.db.sequencing.barrier``."""
     return Table(
         "gates",
         metadata,

@@ -7,19 +7,20 @@ from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
-from shared import events, outcomes
+from shared import events
 from shared.accounting import Fate
-from shared.clock import Clock
 from shared.codes import MessageCode
+from shared.common.clock import Clock
+from shared.common.metrics.registry import Metrics
+from shared.contracts import outcomes
 from shared.db.ledger import FileKey, OutcomeLedger
-from shared.db.numbered.sequencer import SEQUENCED_SERVICES, Watermark, FileNumber, EventSequencer
 from shared.db.outbox import Outbox
+from shared.db.sequencing.sequencer import SEQUENCED_SERVICES, EventSequencer, FileNumber, Watermark
 from shared.errors import BridgeError, RecordError
 from shared.messaging.broker import Broker
 from shared.messaging.message import Message, derived_id, trace_of
 from shared.messaging.topology import DEAD, EVENTS, OUTCOMES
-from shared.metrics.registry import Metrics
-from shared.tracing.tracer import TRACER
+from shared.messaging.tracing.tracer import TRACER
 
 MAX_REASON_LENGTH: Final = 500
 

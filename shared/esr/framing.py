@@ -121,9 +121,16 @@ def read_rows(file: Readable, frame: Frame, start: Position = START) -> Iterator
                     parts = []
                 complete_row = (record, code, line, number, number, end)
             elif line.strip() or len(raw) >= MAX_LINE_BYTES:
-                current_line = _BufferedLine(number, code, line, end) if len(raw) < MAX_LINE_BYTES else _BufferedLine(number, b"", None, end)
+                current_line = (
+                    _BufferedLine(number, code, line, end)
+                    if len(raw) < MAX_LINE_BYTES
+                    else _BufferedLine(number, b"", None, end)
+                )
                 if complete_row is not None:
-                    parts, complete_row = [_BufferedLine(complete_row[3], complete_row[1], complete_row[2], complete_row[5])], None
+                    parts, complete_row = (
+                        [_BufferedLine(complete_row[3], complete_row[1], complete_row[2], complete_row[5])],
+                        None,
+                    )
                 if parts and _is_continuation(frame, parts, current_line):
                     parts.append(current_line)
                 else:

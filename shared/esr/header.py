@@ -46,8 +46,12 @@ def read_header(
     names = {name.name.upper(), profile.file_name(name.vpd, kind.code, name.date, name.seq).upper()}
     for code, column, text in _identity_errors(profile, name, names, values):
         faults.add(Fault(code, line, column, text))
-    times = {column: profile.syntax.timestamp_to_iso(values[column]) for column in _TIMESTAMP_COLUMNS if column in values}
-    invalid_columns = [column for column, iso in times.items() if iso is None or (iso == "" and column != "previous_run")]
+    times = {
+        column: profile.syntax.timestamp_to_iso(values[column]) for column in _TIMESTAMP_COLUMNS if column in values
+    }
+    invalid_columns = [
+        column for column, iso in times.items() if iso is None or (iso == "" and column != "previous_run")
+    ]
     for column in invalid_columns:
         faults.add(Fault(FileCode.F002, line, column, f"{column} in the header is not a valid time"))
     if invalid_columns:

@@ -4,7 +4,7 @@ from collections.abc import Iterator, MutableSequence, Sequence
 
 from shared.esr.faults import Fault, RecordCode
 from shared.esr.specification.layout import Column
-from shared.saved.email_addresses import is_email_address
+from shared.formats.parsing.email_addresses import is_email_address
 
 EARLIEST_BIRTH = "1900"
 
@@ -29,7 +29,11 @@ class Doubts:
                 return True
         if self._lacks_first_name(values):
             return True
-        return self._birth_index is not None and bool(values[self._birth_index]) and self._is_birth_date_implausible(values, values[self._birth_index])
+        return (
+            self._birth_index is not None
+            and bool(values[self._birth_index])
+            and self._is_birth_date_implausible(values, values[self._birth_index])
+        )
 
     def explain(self, values: MutableSequence[str], line: int) -> Iterator[Fault]:
         """Yield a warning for each implausible value, and clear invalid e-mail addresses."""
@@ -37,7 +41,11 @@ class Doubts:
             if values[index] and not is_email_address(values[index]):
                 values[index] = ""
                 yield Fault(RecordCode.R112, line, name, f"{name} is no address and is left out")
-        if self._birth_index is not None and values[self._birth_index] and self._is_birth_date_implausible(values, values[self._birth_index]):
+        if (
+            self._birth_index is not None
+            and values[self._birth_index]
+            and self._is_birth_date_implausible(values, values[self._birth_index])
+        ):
             yield Fault(RecordCode.R113, line, "date_of_birth", "date_of_birth cannot be right")
         if self._lacks_first_name(values):
             yield Fault(RecordCode.R114, line, "first_name", "first_name is empty")

@@ -20,8 +20,8 @@ from shared.esr.specification.layout import Column, FileName, Kind, RecordLayout
 from shared.esr.specification.parts import read_lists, read_records
 from shared.esr.specification.syntax import Syntax, read_syntax
 from shared.esr.specification.yaml_source import Section, parse_yaml
-from shared.file_snapshot import read_snapshot_or_file
-from shared.saved.text import NotTextError
+from shared.formats.file_snapshot import read_snapshot_or_file
+from shared.formats.parsing.text import NotTextError
 
 __all__ = ["Column", "FileName", "Kind", "Profile", "RecordLayout", "ValueList", "load_profile"]
 

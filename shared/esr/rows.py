@@ -38,7 +38,9 @@ class RowFormat:
         self._kept_values = _items_getter([index for index, _ in kept])
         tables = {index: syntax.table_of(column) for index, column in kept if column.type in ("D", "T", "DT")}
         self._dates = tuple(tables.items())
-        self._kept_dates = tuple((value_index, tables[index]) for value_index, (index, _) in enumerate(kept) if index in tables)
+        self._kept_dates = tuple(
+            (value_index, tables[index]) for value_index, (index, _) in enumerate(kept) if index in tables
+        )
         self._plausibility = Doubts([(value_index, column) for value_index, (_, column) in enumerate(kept)])
         self._full_row_plausibility = Doubts(kept)
         self._index_of = {column.name: index for index, column in kept}

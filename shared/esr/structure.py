@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from shared.common.atomic_files import MOST_BYTES
 from shared.errors import FileRefusedError
 from shared.esr.faults import Fault, FaultList, FileCode
 from shared.esr.framing import Form, Frame, Row, read_rows
@@ -13,7 +14,6 @@ from shared.esr.lines import READ_BYTES, Content
 from shared.esr.profile import Profile
 from shared.esr.seeds import kind_of
 from shared.esr.specification.layout import FileName, Flow, Kind
-from shared.atomic_files import MOST_BYTES
 
 _COUNT = re.compile(r"[0-9]{1,9}")
 

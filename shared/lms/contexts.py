@@ -7,7 +7,7 @@ from typing import Generic, Protocol, TypeVar
 
 import httpx2
 
-from shared.clock import Clock
+from shared.common.clock import Clock
 from shared.lms.account_settings import FieldMapping, LinkSettings
 from shared.lms.driver_state import DriverStateStorage
 from shared.lms.reader_port import ReaderStore

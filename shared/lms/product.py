@@ -11,7 +11,7 @@ from enum import Flag, auto
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
-from shared.config_types.connections import Connection
+from shared.common.config_types.connections import Connection
 from shared.lms.settings import Routing, SiteSettings
 
 if TYPE_CHECKING:

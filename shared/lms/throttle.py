@@ -50,7 +50,11 @@ class RateLimitedTransport(httpx2.AsyncBaseTransport):
 
     def inherit_backlog(self, backlog_seconds: float | None) -> None:
         """Take over the backlog of another limiter. None assumes the largest possible backlog."""
-        self._next_slot = max(self._next_slot, self._clock() + (self._burst_seconds + self._interval_seconds if backlog_seconds is None else backlog_seconds))
+        self._next_slot = max(
+            self._next_slot,
+            self._clock()
+            + (self._burst_seconds + self._interval_seconds if backlog_seconds is None else backlog_seconds),
+        )
 
     async def aclose(self) -> None:
         """Close the wrapped transport."""

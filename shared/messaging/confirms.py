@@ -31,7 +31,11 @@ class PublishWindow:
 
     def record_confirm(self, tag: int, *, multiple: bool, acked: bool) -> None:
         """Record an ack or nack for the message ``tag`` and, with ``multiple``, all before it."""
-        confirmed = {pending_tag for pending_tag in self._unconfirmed if pending_tag <= tag} if multiple else self._unconfirmed & {tag}
+        confirmed = (
+            {pending_tag for pending_tag in self._unconfirmed if pending_tag <= tag}
+            if multiple
+            else self._unconfirmed & {tag}
+        )
         self._unconfirmed -= confirmed
         self.refused |= bool(confirmed) and not acked
         if not self._unconfirmed:

@@ -8,13 +8,13 @@ from typing import Final
 
 import structlog
 
-from shared.backoff import compute_backoff
 from shared.codes import MessageCode
+from shared.common.backoff import compute_backoff
+from shared.common.transient_errors import get_error_code, is_transient
 from shared.errors import BridgeError, RecordError
 from shared.messaging.broker import Broker, Subscription
 from shared.messaging.message import Message, trace_id
-from shared.tracing.tracer import TRACER
-from shared.transient_errors import get_error_code, is_transient
+from shared.messaging.tracing.tracer import TRACER
 
 BATCH: Final = 500
 BATCH_WAIT: Final = 0.01

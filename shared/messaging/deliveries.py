@@ -128,7 +128,11 @@ class DeliveryReader:
                 break
             handler = self._handlers.get(channel)
             is_complete = data[frame_end - 1] == _END
-            if not (handler and is_complete and self._consume_frame(kind, channel, data[offset + _START : frame_end - 1], handler)):
+            if not (
+                handler
+                and is_complete
+                and self._consume_frame(kind, channel, data[offset + _START : frame_end - 1], handler)
+            ):
                 self._library_buffer += data[offset:frame_end]
             offset = frame_end
         self._partial_frame = data[offset:]

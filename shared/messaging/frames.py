@@ -136,8 +136,14 @@ class FrameEncoder:
 def _encode_shared_properties(message: Message) -> _SharedProperties:
     flags = HAS_CONTENT_TYPE | HAS_HEADERS | HAS_DELIVERY_MODE | HAS_TIMESTAMP
     per_message = ("traceparent", "line", "told")
-    headers = b"".join(_text_header(name, value) for name in TEXTS if name not in per_message and (value := getattr(message, name)))
-    headers += b"".join(_integer_header(name, value) for name in NUMBERS if name not in per_message and (value := getattr(message, name)))
+    headers = b"".join(
+        _text_header(name, value) for name in TEXTS if name not in per_message and (value := getattr(message, name))
+    )
+    headers += b"".join(
+        _integer_header(name, value)
+        for name in NUMBERS
+        if name not in per_message and (value := getattr(message, name))
+    )
     middle, end = bytes((PERSISTENT,)), _TIMESTAMP.pack(message.timestamp)
     if message.file:
         flags, middle = flags | HAS_CORRELATION_ID, middle + _short_string(message.file)
@@ -162,7 +168,9 @@ def _shared_event_headers(message: Message) -> bytes:
 def _per_event_headers(message: Message) -> bytes:
     """Return the CloudEvents attributes of this event alone; distributed tracing is an extension of theirs."""
     id_header = _text_header("cloudEvents:id", message.message_id)
-    return id_header + _text_header("cloudEvents:traceparent", message.traceparent) if message.traceparent else id_header
+    return (
+        id_header + _text_header("cloudEvents:traceparent", message.traceparent) if message.traceparent else id_header
+    )
 
 
 def _text_header(name: str, value: str) -> bytes:

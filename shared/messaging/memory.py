@@ -69,7 +69,9 @@ class MemorySubscription:
     async def ack(self) -> None:
         """Acknowledge the delivered messages. If chaos loses an acknowledgement, the message is redelivered."""
         self._broker.check()
-        lost = [m for m in self._unacked if self._broker.chaos and self._broker.chaos.happens(self._broker.chaos.lose_ack)]
+        lost = [
+            m for m in self._unacked if self._broker.chaos and self._broker.chaos.happens(self._broker.chaos.lose_ack)
+        ]
         self._queue.unacked -= len(self._unacked)
         self._unacked.clear()
         self._queue.arrived.set()  # wake a consumer that was at its prefetch limit

@@ -31,7 +31,7 @@ class Message(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=
     timestamp: int = 0
     """Creation time in epoch seconds. A republished message keeps it."""
     traceparent: str = ""
-    """W3C trace context: one trace per file, or the one that ``shared.tracing`` keeps."""
+    """W3C trace context: one trace per file, or the one that ``shared.messaging.tracing`` keeps."""
     code: str = ""
     """On a dead letter: the code of the failure."""
     reason: str = ""

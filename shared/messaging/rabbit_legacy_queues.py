@@ -12,7 +12,7 @@ from typing import Final
 
 from aio_pika.exceptions import ChannelNotFoundEntity
 
-from shared.backoff import compute_backoff
+from shared.common.backoff import compute_backoff
 from shared.errors import BridgeError
 from shared.messaging import rabbit_link
 from shared.messaging.broker import Broker
@@ -102,7 +102,9 @@ class LegacyQueueMigrator:
         try:
             await self._broker.publish(dead_letters)
         except BridgeError:
-            self._not_before = monotonic() + compute_backoff(self._failures, INITIAL_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS)
+            self._not_before = monotonic() + compute_backoff(
+                self._failures, INITIAL_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS
+            )
             self._failures += 1
             raise
         self._failures = 0

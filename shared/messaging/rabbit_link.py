@@ -19,7 +19,7 @@ from aiormq.channel import Channel
 from yarl import URL
 
 from shared.errors import BrokerUnavailableError
-from shared.messaging.deliveries import DeliveryTransportFactory, DeliveryHandler
+from shared.messaging.deliveries import DeliveryHandler, DeliveryTransportFactory
 from shared.network.tls import CaFileError, ca_bundle_path, describe_failure
 
 TIMEOUT_SECONDS: Final = 30.0
@@ -94,7 +94,9 @@ class Link(aio_pika.Connection):
     PARAMETERS = (
         *aio_pika.Connection.PARAMETERS,
         # Handed on to aiormq. Each connection makes one of its own from the default.
-        ConnectionParameter("transport_factory", parser=lambda _: DeliveryTransportFactory(), default="", is_kwarg=True),
+        ConnectionParameter(
+            "transport_factory", parser=lambda _: DeliveryTransportFactory(), default="", is_kwarg=True
+        ),
     )
 
     @property
@@ -203,7 +205,10 @@ async def _close_channel(channel: LinkChannel) -> None:
     link = cast("Link", channel._connection)  # noqa: SLF001 - as its subclass may
 
     def is_open_on_broker() -> bool:
-        return not link.is_closed and channel.raw_channel.connection.channels.get(channel.raw_channel.number) is channel.raw_channel
+        return (
+            not link.is_closed
+            and channel.raw_channel.connection.channels.get(channel.raw_channel.number) is channel.raw_channel
+        )
 
     try:
         await close(channel)

@@ -10,11 +10,11 @@ import httpx2
 from pydantic import ValidationError
 from pydantic_core import to_jsonable_python
 
+from shared.common.credentials import WHO_HEADER, get_relay_headers
 from shared.contracts.operation import READ_TIMEOUT_SECONDS, AnyOperation, Operation
 from shared.errors import BridgeError
 from shared.network.http_client import create_internal_client
 from shared.network.tls import describe_failure
-from shared.service.credentials import WHO_HEADER, get_relay_headers
 
 Fields = ParamSpec("Fields")
 Result = TypeVar("Result")

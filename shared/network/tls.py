@@ -19,7 +19,7 @@ from typing import Final
 import certifi
 
 from shared.errors import ConfigurationError
-from shared.saved.text import BYTE_ORDER_MARKS, NotTextError, read_text
+from shared.formats.parsing.text import BYTE_ORDER_MARKS, NotTextError, read_text
 
 CA_FILE_VARIABLE: Final = "ESRBRIDGE_CA_FILE"
 NOT_TRUSTED: Final = "certificate not trusted"

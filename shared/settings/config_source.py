@@ -14,6 +14,7 @@ from typing import Protocol
 import structlog
 from sqlalchemy.ext.asyncio import AsyncEngine
 
+from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import BridgeConfig
 from shared.config.loading import read_settings
 from shared.errors import ConfigurationError
@@ -21,7 +22,6 @@ from shared.settings import store
 from shared.settings.parts import Parts, build_config, split_config
 from shared.settings.syncing import ConfigSynchroniser
 from shared.settings.watching import FileSignatures, read_signatures, secret_files
-from shared.transient_errors import get_error_code, is_transient
 
 log = structlog.get_logger(__name__)
 
@@ -128,7 +128,12 @@ class FileConfigSource:
                 log.warning("settings wait", code=get_error_code(error))
                 await asyncio.sleep(self._poll_seconds)
                 continue
-            await self._sleep(min(self._poll_seconds, snapshot.next_due_seconds if snapshot.next_due_seconds is not None else self._poll_seconds))
+            await self._sleep(
+                min(
+                    self._poll_seconds,
+                    snapshot.next_due_seconds if snapshot.next_due_seconds is not None else self._poll_seconds,
+                )
+            )
 
     async def _poll(self) -> store.ConfigSnapshot:
         """Store file changes that have become stable, and return the configuration's state."""

@@ -12,11 +12,11 @@ from typing import Annotated, Any, Self
 from pydantic import Field, StringConstraints, ValidationError, model_validator
 from pydantic_settings import BaseSettings, SettingsConfigDict
 
-from shared.clock import Clock, FixedClock, SystemClock
+from shared.common.clock import Clock, FixedClock, SystemClock
 from shared.config import explain
 from shared.errors import ConfigurationError
+from shared.formats.parsing.secrets import read_key
 from shared.network.tls import check_ca_file
-from shared.saved.secrets import read_key
 
 Url = Annotated[str, StringConstraints(min_length=1, strip_whitespace=True)]
 
@@ -51,7 +51,7 @@ class Settings(BaseSettings):
     every_record: bool = False
     """Also publishes a full file's unchanged records to ``esr.records``, for other consumers."""
     tracing: float = Field(default=0.0, ge=0, le=1)
-    """The fraction of traces to sample; see ``shared.tracing``."""
+    """The fraction of traces to sample; see ``shared.messaging.tracing``."""
     now: datetime | None = None
     """Freezes the business clock at this time (UK local time): for tests and rehearsals only."""
 
@@ -80,4 +80,8 @@ def _read_secret_files(folder: Path) -> dict[str, Any]:
     files = {path.name.lower(): path for path in folder.iterdir() if path.is_file()} if folder.is_dir() else {}
     environment_names = {name.lower() for name in os.environ}
     names = {f"esrbridge_{field}": field for field in Settings.model_fields}
-    return {field: read_key(files[name]).strip() for name, field in names.items() if name in files.keys() - environment_names}
+    return {
+        field: read_key(files[name]).strip()
+        for name, field in names.items()
+        if name in files.keys() - environment_names
+    }

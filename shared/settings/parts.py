@@ -6,17 +6,17 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from shared.common.json_types import Json
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
-from shared.config.validation_errors import SettingsError
 from shared.config.loading import LoadedSettings, TrustSection
+from shared.config.validation_errors import SettingsError
 from shared.errors import ConfigurationError
 from shared.esr.contract import check_vpd
 from shared.esr.profile import load_profile
-from shared.json_types import Json
-from shared.file_snapshot import FileSnapshot, read_snapshot_or_file
+from shared.formats.file_snapshot import FileSnapshot, read_snapshot_or_file
+from shared.formats.parsing.text import NotTextError
 from shared.lms.files.profile import completions_profile
-from shared.saved.text import NotTextError
 
 CONSOLE: Final = "console"
 
@@ -105,7 +105,8 @@ def _build_trust_part(section: TrustSection, folder: Path, files: set[Path]) -> 
         return Part(name, None, section.faults)
     assert section.trust is not None  # noqa: S101 - nothing above takes it away
     return Part(
-        name, {"trust": section.trust.model_dump(mode="json", by_alias=True, exclude_unset=True), "files": profile_texts}
+        name,
+        {"trust": section.trust.model_dump(mode="json", by_alias=True, exclude_unset=True), "files": profile_texts},
     )
 
 

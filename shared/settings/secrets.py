@@ -5,14 +5,14 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
 
+from shared.common.config_types.connections import Connection
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.loading import TrustSection
 from shared.config.secret_file import Sender, read_sender_tokens
-from shared.config_types.connections import Connection
 from shared.errors import ConfigurationError
+from shared.formats.parsing.secrets import read_secret
 from shared.network.tls import create_ssl_context
-from shared.saved.secrets import read_secret
-from shared.transport.remote import make_remote
+from shared.network.transport.remote import make_remote
 
 SecretCheck = tuple[str, Callable[[], object]]
 """A setting's key and a check of its secret, which raises ConfigurationError."""

@@ -2,13 +2,13 @@
 
 import asyncio
 
-from shared.config.loading import read_settings, format_errors
+from shared.common.transient_errors import is_transient
+from shared.config.loading import format_errors, read_settings
 from shared.db.engine import make_engine
 from shared.errors import ConfigurationError
 from shared.settings import store
 from shared.settings.environment import Settings
 from shared.settings.parts import CONSOLE, split_config
-from shared.transient_errors import is_transient
 
 
 def require_usable_config(settings: Settings) -> None:

@@ -56,7 +56,10 @@ async def load_parts(connection: AsyncConnection, revision: int) -> tuple[dict[s
 async def lock_parts(connection: AsyncConnection) -> dict[str, StoredPart]:
     """Return the newest revision of each part. No other process adds one until the transaction ends."""
     await locks.lock_for_transaction(connection, locks.SETTINGS)
-    return {row.part: StoredPart(row.revision, row.said, row.leased) for row in await connection.execute(_SELECT_LATEST_PARTS)}
+    return {
+        row.part: StoredPart(row.revision, row.said, row.leased)
+        for row in await connection.execute(_SELECT_LATEST_PARTS)
+    }
 
 
 async def was_stored(connection: AsyncConnection, part: str, value: Value) -> bool:

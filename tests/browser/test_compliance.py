@@ -6,7 +6,7 @@ from typing import Any
 
 from playwright.sync_api import Browser, expect
 
-from shared.saved.workbooks import read_sheets
+from shared.formats.parsing.workbooks import read_sheets
 from tests.browser.conftest import Served
 from tests.browser.looking import looking, sign_in
 from tests.browser.test_journeys import press, tab_to, type_in

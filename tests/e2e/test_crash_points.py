@@ -23,7 +23,7 @@ from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.lms import IN_PROCESS, embedded_site
 from services.console import store as console
 from services.console.dead_letters.actions import DeadLetterCommands
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import load_config
 from shared.messaging.memory import MemoryBroker, MemorySubscription
 from shared.messaging.message import Message

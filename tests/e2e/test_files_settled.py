@@ -10,8 +10,8 @@ import pytest
 
 from esrbridge.embedded import archive_of
 from esrbridge.once import log_file
-from services.ingest.towards_esr import confirmation_writer as answers_module
-from services.ingest.towards_esr.full_file_requests import FileActionError, FullFileRequester
+from services.ingest.to_esr import confirmation_writer as answers_module
+from services.ingest.to_esr.full_file_requests import FileActionError, FullFileRequester
 from shared.errors import TransientError
 from shared.esr.profile import load_profile
 from tests.e2e import feed, story

@@ -207,7 +207,7 @@ async def test_incident_9_a_file_that_breaks_its_contract_does_not_leave(
         return written
 
     with monkeypatch.context() as patch:
-        patch.setattr("services.ingest.towards_esr.confirmation_writer.write_records", forgetful)
+        patch.setattr("services.ingest.to_esr.confirmation_writer.write_records", forgetful)
         put(staffed, DAY + timedelta(days=1), 2, [2001])
         with pytest.raises(FileRefusedError, match="F005"):
             await staffed.night()

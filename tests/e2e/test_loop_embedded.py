@@ -19,7 +19,7 @@ from esrbridge.lms import IN_PROCESS, embedded_site
 from services.console import store as console
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.ingest import store as ingest
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import load_config
 from shared.messaging.memory import Chaos
 from shared.messaging.message import Message

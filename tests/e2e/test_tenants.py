@@ -29,9 +29,9 @@ from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.guard import ApiClient, api_guard
 from services.console.web.access.rights import ALL_ROLES, PAGES, Caller, Right
 from services.console.web.access.sessions import SessionStore
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import load_config
-from shared.cstf import SUBJECTS
+from shared.formats.cstf import SUBJECTS
 from tests.e2e import story
 from tests.service.harness import bearer
 from tests.service.test_service_apis import api_routes

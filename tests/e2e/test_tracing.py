@@ -16,9 +16,9 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
 from esrbridge.embedded import open_bridge
 from esrbridge.lms import IN_PROCESS, embedded_site
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import load_config
-from shared.tracing.tracer import TRACER
+from shared.messaging.tracing.tracer import TRACER
 from tests.e2e import story
 
 VPD = "999"

@@ -10,10 +10,10 @@ from pathlib import Path
 
 from shared.lms import registry
 from shared.lms.contexts import ReaderContext, WriterContext
-from shared.lms.product import Capability, Driver, Feed, Product, FeedContent
+from shared.lms.product import Capability, Driver, Feed, FeedContent, Product
 from shared.lms.reader_port import Changes, ReadCompletion
 from shared.lms.settings import Routing, Section, SiteSettings
-from shared.lms.writer_port import Account, OperationResult, Finding
+from shared.lms.writer_port import Account, Finding, OperationResult
 
 
 class TinySection(Section):

@@ -20,7 +20,7 @@ from services.ingest.arrival.archive import Archive
 from services.outbound import store as outbound
 from services.people import store as people
 from shared.accounting import Fate
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.db.ledger import OutcomeLedger
 from tests.e2e import feed, story

@@ -20,7 +20,7 @@ from tests.integration.directory_server import (
     DirectoryServer,
     directory_server,
 )
-from tests.integration.transport.servers import make_authority
+from tests.integration.network.transport.servers import make_authority
 
 PEOPLE = {
     "fplaceholder": "29000001",
@@ -71,7 +71,9 @@ async def test_signs_with_a_meaning_in_searches_are_only_signs(server: Directory
 async def test_more_people_than_fit_one_search_are_found_in_several(server: DirectoryServer) -> None:
     numbers = [f"3{n:07}" for n in range(120)]
     assert len(numbers) > 2 * SEARCH_BATCH_SIZE
-    assert await reader(server.settings()).find_usernames(numbers) == {number: f"user{n}" for n, number in enumerate(numbers)}
+    assert await reader(server.settings()).find_usernames(numbers) == {
+        number: f"user{n}" for n, number in enumerate(numbers)
+    }
 
 
 async def test_nobody_is_asked_about_nobody(server: DirectoryServer) -> None:

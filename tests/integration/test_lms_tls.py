@@ -20,9 +20,9 @@ from shared.errors import BridgeError, LmsUnavailableError
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.products.totara.client import TotaraClient
 from shared.lms.web_services.client import MoodleClient
+from shared.messaging.tracing.spans import Spans
 from shared.network.service_client import ServiceClient
-from shared.tracing.spans import Spans
-from tests.integration.transport.servers import LOOPBACK, Authority, make_authority
+from tests.integration.network.transport.servers import LOOPBACK, Authority, make_authority
 from tests.support.waiting import TIMEOUT_SECONDS
 
 TOKEN = "canary-token-4711"

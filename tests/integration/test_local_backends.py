@@ -21,7 +21,7 @@ from testcontainers.core.config import ConnectionMode
 from esrbridge.local import LocalRabbitMQ, postgres, rabbitmq
 from esrbridge.local.apt import install_rabbitmq
 from esrbridge.local.docker import ContainerError, choose_interface, container, is_docker_available
-from esrbridge.local.processes import command_line, terminate_process, free_ports, read_pid, wait_until
+from esrbridge.local.processes import command_line, free_ports, read_pid, terminate_process, wait_until
 from esrbridge.local.rabbitmq import find_server
 from esrbridge.local.rabbitmq_node import running_node
 from shared.errors import BackendUnavailableError

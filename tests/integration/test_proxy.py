@@ -10,14 +10,14 @@ from cryptography import x509
 
 from esrbridge.targets.target import Target
 from services.outbound.lms.drivers import create_drivers
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import TrustConfig
 from shared.contracts.common import LIST_ALL_ISSUES
 from shared.contracts.people import LIST_DUE_PEOPLE
 from shared.errors import BridgeError
 from shared.network.service_client import ServiceClient
+from tests.integration.network.transport.servers import make_authority
 from tests.integration.test_lms_tls import TOKEN, lms
-from tests.integration.transport.servers import make_authority
 
 
 @pytest.fixture(autouse=True)

@@ -16,7 +16,7 @@ from sqlalchemy.engine import make_url
 
 from shared.config import BridgeConfig, TrustConfig
 from shared.db.migrate import login
-from shared.service.runtime import make_app
+from shared.platform.service.runtime import make_app
 from shared.settings.environment import Settings
 from tests.support.cli import run_cli_process
 from tests.support.waiting import eventually

@@ -6,10 +6,10 @@ import json
 
 import pytest
 
+from shared.common.credentials import SHARED_TOKEN, SIGN_IN, use_credential
 from shared.config import BridgeConfig
 from shared.contracts.ingest import REQUEST_FULL_FILE
 from shared.network.service_client import ServiceClient
-from shared.service.credentials import SHARED_TOKEN, SIGN_IN, use_credential
 from tests.service.console.web.rig import web
 from tests.service.harness import TOKEN, bearer, running
 from tests.support.cli import run_cli

@@ -17,12 +17,12 @@ from services.console.search_hashes import hash_staff_number
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.rights import Caller
 from services.console.web.access.sessions import SessionStore
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
+from shared.common.credentials import FOLDER, use_credential
 from shared.config import BridgeConfig
 from shared.contracts import accounts, common, console, ingest, people
 from shared.network.service_client import ServiceError
-from shared.service.credentials import FOLDER, use_credential
-from shared.service.in_process import connect_in_process
+from shared.platform.service.in_process import connect_in_process
 from tests.service.console.web.rig import NOON
 from tests.support.responses import OPERATIONS
 

@@ -15,7 +15,7 @@ from typer.testing import CliRunner
 from esrbridge.cli import app
 from esrbridge.embedded import as_role
 from services.people.handlers import PeopleHandlers
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from esrbridge.embedded import as_role
 from services.ingest.file_status import get_line_outcome
-from services.ingest.towards_esr import store as answers_store
+from services.ingest.to_esr import store as answers_store
 from shared.accounting import Fate
 from shared.db.engine import make_engine
 from shared.db.ledger import OutcomeLedger

@@ -15,7 +15,7 @@ from sqlalchemy import text
 from esrbridge.embedded import as_role
 from shared.db.engine import make_engine
 from shared.db.releases import SERVICES
-from shared.service import metrics_collector
+from shared.platform.service import metrics_collector
 from tests.integration.faulty_network import Network
 from tests.service.conftest import Serve
 from tests.service.harness import TRUSTS, Running

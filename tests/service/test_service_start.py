@@ -16,7 +16,7 @@ import structlog
 from esrbridge.embedded import as_role
 from esrbridge.local.processes import free_ports
 from shared.db.releases import SERVICES
-from shared.service.runtime import serve
+from shared.platform.service.runtime import serve
 from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
 Start = Callable[..., str]

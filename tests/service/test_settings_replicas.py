@@ -12,7 +12,7 @@ from esrbridge.local.processes import free_ports
 from services.console.peers import SERVICES as PEERS
 from shared.db.engine import make_engine
 from shared.db.purge_trust import purge_trust
-from shared.service import metrics_collector
+from shared.platform.service import metrics_collector
 from shared.settings import syncing
 from tests.service.harness import Running, running
 from tests.support.waiting import eventually

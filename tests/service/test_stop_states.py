@@ -11,15 +11,15 @@ from sqlalchemy import insert
 
 from esrbridge.embedded import as_role
 from esrbridge.reports.issues import read_issues
-from services.competency.meaning.decision import Verdict
+from services.competency.translation.decision import Verdict
 from services.competency.uploads.verifier import NOT_SHOWN_WARNING
-from services.console.needs.acknowledgements import acknowledge
-from services.outbound.towards_esr.commands import list_open_cases
-from services.outbound.towards_esr.decision_types import CompletionState
+from services.console.issues.acknowledgements import acknowledge
+from services.outbound.to_esr.commands import list_open_cases
+from services.outbound.to_esr.decision_types import CompletionState
 from shared.accounting import GROUPS
-from shared.attention.issues import IssueKind
-from shared.choices import FileStatus, DeadLetterState
 from shared.config import TrustConfig
+from shared.contracts.choices import DeadLetterState, FileStatus
+from shared.contracts.issues import IssueKind
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
 from shared.esr.faults import RecordCode
@@ -125,7 +125,10 @@ EXAMPLES = {
         [("outbound.deliveries", {"state": "refused", "code": "account-suspended"})]
     ],
     "training: uploaded and not shown": [
-        [("competency.uploads", {"times": 3}), decision("certification", decision={"warnings": ["RW01", NOT_SHOWN_WARNING]})]
+        [
+            ("competency.uploads", {"times": 3}),
+            decision("certification", decision={"warnings": ["RW01", NOT_SHOWN_WARNING]}),
+        ]
     ],
     "completion: `waiting`, `written`, `sent`": [[completion(state)] for state in ("waiting", "written", "sent")],
     "completion: `withheld`, `held_by_esr`, `withdrawn`, `settled`": [[completion("settled", "O202")]],

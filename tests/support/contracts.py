@@ -11,7 +11,7 @@ import pytest
 from fastapi.encoders import jsonable_encoder
 
 from shared.contracts.operation import _get_adapter
-from shared.service import routing
+from shared.platform.service import routing
 
 
 def validate_strictly(operation, result):

@@ -12,7 +12,7 @@ from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
 
 from esrbridge.local.processes import free_ports
-from tests.integration.transport.servers import LOOPBACK, make_authority
+from tests.integration.network.transport.servers import LOOPBACK, make_authority
 
 PASSWORD = "a password"
 

@@ -16,7 +16,7 @@ TIERS = {
     "tests/service/console/dead_letters/test_killed.py": SYSTEM,
     "tests/service/month/": SYSTEM,
     "tests/service/people/test_histories.py": SYSTEM,
-    "tests/service/transport/": SYSTEM,
+    "tests/service/network/transport/": SYSTEM,
     "tests/service/years/": SYSTEM,
 }
 """The longest prefix of a test's id decides. A single test can also be marked with ``@pytest.mark.system``."""

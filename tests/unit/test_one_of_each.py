@@ -12,10 +12,10 @@ SOURCES = [path for package in ("esrbridge", "services", "shared") for path in (
 @pytest.mark.parametrize(
     ("pattern", "module"),
     [
-        (r"2(\.0)? \*\* min\(", "shared/backoff.py"),
+        (r"2(\.0)? \*\* min\(", "shared/common/backoff.py"),
         (r"pg_(try_)?advisory", "shared/db/locks.py"),
-        (r"(import|from) xlsxwriter", "shared/spreadsheets.py"),
-        (r'"=", "\+", "-", "@"', "shared/spreadsheets.py"),
+        (r"(import|from) xlsxwriter", "shared/formats/spreadsheets.py"),
+        (r'"=", "\+", "-", "@"', "shared/formats/spreadsheets.py"),
     ],
 )
 def test_only_one_module_implements_it(pattern: str, module: str) -> None:

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Final
 from unittest.mock import patch
 
-from shared.clock import LONDON, SystemClock
-from shared.service.runtime import serve
+from shared.common.clock import LONDON, SystemClock
+from shared.platform.service.runtime import serve
 
 NAME: Final = "clock"
 

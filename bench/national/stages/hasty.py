@@ -7,7 +7,7 @@ import sys
 from importlib import import_module
 from typing import Final
 
-from shared.service.runtime import serve
+from shared.platform.service.runtime import serve
 
 HASTE: Final = 200
 

@@ -14,7 +14,7 @@ from bench.national import files
 from bench.national.servers.watching import until, watching
 from bench.national.servers.world import SCAN_SECONDS, Servers, World, world
 from bench.national.stages import clocked, idle
-from shared.clock import LONDON
+from shared.common.clock import LONDON
 
 _STEPS: Final = " UNION ALL ".join(
     f"SELECT state, due_at FROM {service}.nights"

@@ -7,7 +7,7 @@ from typing import Final
 
 from services.ingest import main
 from services.ingest.splitting import splitter
-from shared.service.runtime import serve
+from shared.platform.service.runtime import serve
 
 FOREVER: Final = 100_000_000
 

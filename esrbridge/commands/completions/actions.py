@@ -6,12 +6,14 @@ from typing import Annotated
 import typer
 
 from esrbridge.commands.completions.ledger import app
-from esrbridge.commands.options import Now, Trust, Until, Why, run_and_print, create_target, exit_on_error
+from esrbridge.commands.options import Now, Trust, Until, Why, create_target, exit_on_error, run_and_print
 from shared.errors import ConfigurationError
 
 __all__ = ["app"]
 
-TargetArgument = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of outbound.")]
+TargetArgument = Annotated[
+    str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of outbound.")
+]
 Reference = Annotated[str, typer.Option("--reference", help="One of its references, as ESR echoes it.")]
 Person = Annotated[str, typer.Option("--person", help="ESR's person ID, with --key.")]
 Key = Annotated[str, typer.Option("--key", help="The completion's key, with --person.")]
@@ -92,7 +94,9 @@ def write(
     from shared.contracts import outbound as contract
 
     destination = create_target(target, trust, now)
-    run_and_print(destination.act(contract.WRITE_COMPLETION_FILE, who=destination.who, why=why, day=day.date() if day else None))
+    run_and_print(
+        destination.act(contract.WRITE_COMPLETION_FILE, who=destination.who, why=why, day=day.date() if day else None)
+    )
 
 
 @app.command()

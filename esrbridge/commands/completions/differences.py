@@ -5,7 +5,7 @@ from typing import Annotated
 import typer
 
 from esrbridge.commands.completions.actions import app
-from esrbridge.commands.options import Trust, run_and_print, create_target
+from esrbridge.commands.options import Trust, create_target, run_and_print
 
 __all__ = ["app"]
 

@@ -5,8 +5,8 @@ from typing import Annotated, Final, Literal
 
 import typer
 
-from esrbridge.commands.options import Trust, run_and_print, create_target
-from shared.choices import MAX_COMPLETION_HISTORIES, MAX_ROWS
+from esrbridge.commands.options import Trust, create_target, run_and_print
+from shared.contracts.choices import MAX_COMPLETION_HISTORIES, MAX_ROWS
 
 app: Final = typer.Typer(no_args_is_help=True, help="Completions on their way to ESR, and ESR's answers.")
 
@@ -71,7 +71,9 @@ def show(
     reference: Reference = None,
     file: File = None,
     after: After = "",
-    limit: Annotated[int, typer.Option("--limit", min=1, max=MAX_COMPLETION_HISTORIES, help="Completions of a page.")] = 50,
+    limit: Annotated[
+        int, typer.Option("--limit", min=1, max=MAX_COMPLETION_HISTORIES, help="Completions of a page.")
+    ] = 50,
     trust: Trust = "",
 ) -> None:
     """Show the history of each completion since the LMS reported it, with every item and confirmation."""

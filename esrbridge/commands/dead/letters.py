@@ -9,8 +9,18 @@ import typer
 from rich.console import Console
 
 from esrbridge.commands.dead import runs
-from esrbridge.commands.options import JsonOption, Now, Trust, Why, run_and_print, run_async, create_target, exit_on_error, print_json
-from shared.choices import DeadLetterState
+from esrbridge.commands.options import (
+    JsonOption,
+    Now,
+    Trust,
+    Why,
+    create_target,
+    exit_on_error,
+    print_json,
+    run_and_print,
+    run_async,
+)
+from shared.contracts.choices import DeadLetterState
 from shared.errors import ConfigurationError
 
 app = typer.Typer(no_args_is_help=True, help="Find, mend, replay and close records that failed, one or many.")

@@ -5,8 +5,8 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, run_and_print, create_target, exit_on_error
-from shared.choices import MAX_ROWS, DEFAULT_PAGE_SIZE
+from esrbridge.commands.options import Now, Trust, Why, create_target, exit_on_error, run_and_print
+from shared.contracts.choices import DEFAULT_PAGE_SIZE, MAX_ROWS
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -55,7 +55,7 @@ def hold(
     trust: Trust = "",
 ) -> None:  # fmt: skip
     """Stop failed records from being replayed before a given time."""
-    from shared.clock import LONDON
+    from shared.common.clock import LONDON
     from shared.contracts import dead_letters as contract
 
     filters = _create_filters(letters, everything, code, type_, cause, file, staff)
@@ -130,7 +130,11 @@ def runs(
 
     destination = create_target(target, trust)
     if not number:
-        run_and_print(destination.read(contract.LIST_RUNS, limit=DEFAULT_PAGE_SIZE if destination.is_remote else FOLDER_RUNS_LISTED))
+        run_and_print(
+            destination.read(
+                contract.LIST_RUNS, limit=DEFAULT_PAGE_SIZE if destination.is_remote else FOLDER_RUNS_LISTED
+            )
+        )
     elif letters:
         run_and_print(destination.read(contract.LIST_RUN_ITEMS.at(number), limit=MAX_ROWS))
     else:
@@ -187,7 +191,9 @@ def _change(
 ) -> None:
     from esrbridge.commands.dead import workflows
 
-    run_and_print(workflows.change_selection(create_target(target, trust), operation, letters or [], filters, why, **fields))
+    run_and_print(
+        workflows.change_selection(create_target(target, trust), operation, letters or [], filters, why, **fields)
+    )
 
 
 def _decide(target: str, trust: str, number: int, action: str, why: str, now: datetime | None = None) -> None:

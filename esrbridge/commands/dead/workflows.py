@@ -8,12 +8,12 @@ from typing import Any, Final
 from esrbridge.targets.session import Session
 from esrbridge.targets.target import Target
 from services.console.limits import DeadLetterLimits
-from shared.choices import MAX_ROWS
+from shared.common.json_types import Json
 from shared.contracts import dead_letter_runs as runs
 from shared.contracts import dead_letters as contract
+from shared.contracts.choices import MAX_ROWS
 from shared.contracts.operation import AnyOperation
 from shared.errors import ConfigurationError
-from shared.json_types import Json
 
 POLL_SECONDS: Final = 0.5
 FULL_ID_LENGTH: Final = 32

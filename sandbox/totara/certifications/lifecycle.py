@@ -12,14 +12,14 @@ from sandbox import database
 from sandbox.totara import state
 from sandbox.totara.administration import TotaraSite
 from sandbox.totara.certifications import cron as hourly_step
-from sandbox.totara.certifications import upload_file as files
 from sandbox.totara.certifications import report, upload
 from sandbox.totara.certifications import state as certs
-from sandbox.totara.certifications.upload_file import UploadSettings
+from sandbox.totara.certifications import upload_file as files
 from sandbox.totara.certifications.rules import METHODS, calculate_renewal
 from sandbox.totara.certifications.state import CertificationRecord
-from shared.atomic_files import write_atomically
-from shared.json_types import Json
+from sandbox.totara.certifications.upload_file import UploadSettings
+from shared.common.atomic_files import write_atomically
+from shared.common.json_types import Json
 
 _PERSON: Final = (
     "select t.*, u.username, u.idnumber as user_idnumber, c.idnumber as certification{} from {} t "

@@ -136,7 +136,9 @@ def delete_history(db: sqlite3.Connection, row: dict[str, Any]) -> None:
     )
 
 
-def record_event(db: sqlite3.Connection, now: int, name: str, userid: int = 0, certifid: int = 0, text: str = "") -> None:
+def record_event(
+    db: sqlite3.Connection, now: int, name: str, userid: int = 0, certifid: int = 0, text: str = ""
+) -> None:
     """Record an event or a completion log line."""
     values = {"time": now, "name": name, "userid": userid, "certifid": certifid, "text": text}
     state.insert(db, "cert_event", values)
@@ -151,7 +153,9 @@ def assign(db: sqlite3.Connection, userid: int, certifid: int, now: int, due: in
     new = CertificationRecord(due=due)
     if old:
         row = old[-1]
-        new = CertificationRecord(row["state"], row["completed"], row["opens"], row["expires"], row["baseline"], row["expires"])
+        new = CertificationRecord(
+            row["state"], row["completed"], row["opens"], row["expires"], row["baseline"], row["expires"]
+        )
         db.execute("delete from certif_history where id = ?", (row["id"],))
     put_record(db, userid, certifid, new, now)
     record_event(db, now, "program_assigned", userid, certifid)

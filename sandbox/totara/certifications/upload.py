@@ -11,11 +11,11 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from sandbox.totara import state
-from sandbox.totara.certifications import upload_file as files
 from sandbox.totara.certifications import state as certs
-from sandbox.totara.certifications.upload_file import UploadSettings
+from sandbox.totara.certifications import upload_file as files
 from sandbox.totara.certifications.rules import UnusableSettingsError, calculate_renewal
 from sandbox.totara.certifications.state import CertificationRecord
+from sandbox.totara.certifications.upload_file import UploadSettings
 
 #: Seconds until a task that broke off is tried again.
 RETRY_SECONDS: Final = 60
@@ -124,7 +124,9 @@ def _check_dates(row: ImportRow, settings: UploadSettings) -> None:
     row.due = files.midnight(due, settings.task_zone) if due else 0
 
 
-def _check_certification(db: sqlite3.Connection, row: ImportRow, conflicting: set[str], settings: UploadSettings) -> None:
+def _check_certification(
+    db: sqlite3.Connection, row: ImportRow, conflicting: set[str], settings: UploadSettings
+) -> None:
     shortname = row.stored["certificationshortname"].strip()
     idnumber = row.stored["certificationidnumber"].strip()
     if idnumber in conflicting:
@@ -153,7 +155,9 @@ def _plan(db: sqlite3.Connection, rows: list[ImportRow], settings: UploadSetting
         if _certifies(current, settings.action, newest.completed):
             if current.completed and (current.state == certs.CERTIFIED or not current.is_consistent):
                 plan.history.append(certs.history_row(userid, certifid, current, now))
-            expires, opens = calculate_renewal(terms, newest.completed, current.baseline if current.is_consistent else 0, newest.due)
+            expires, opens = calculate_renewal(
+                terms, newest.completed, current.baseline if current.is_consistent else 0, newest.due
+            )
             new = CertificationRecord(certs.CERTIFIED, newest.completed, opens, expires, expires, expires)
             plan.records[userid, certifid] = new
         else:

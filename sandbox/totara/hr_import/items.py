@@ -8,12 +8,16 @@ from sandbox.totara.hr_import.file import ImportLog, Rows, parse_timestamp
 from sandbox.totara.state import TotaraSettings
 
 
-def import_organisations(db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog, rows: Rows, now: int) -> None:
+def import_organisations(
+    db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog, rows: Rows, now: int
+) -> None:
     """Apply a file of organisations."""
     _import_items(db, settings, journal, rows, now, "organisation", "org")
 
 
-def import_positions(db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog, rows: Rows, now: int) -> None:
+def import_positions(
+    db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog, rows: Rows, now: int
+) -> None:
     """Apply a file of positions."""
     _import_items(db, settings, journal, rows, now, "position", "pos")
 
@@ -41,9 +45,7 @@ def _import_items(
 
 def _passes_sanity_check(db: sqlite3.Connection, journal: ImportLog, rows: Rows, kind: str) -> bool:
     if any(not row["idnumber"] for row in rows):
-        journal.error(
-            "populatesynctablecsv", "could not import all records. Error details: Error writing to database"
-        )
+        journal.error("populatesynctablecsv", "could not import all records. Error details: Error writing to database")
         return False
     known = {row["idnumber"] for row in state.find(db, "item", kind=kind)} | {row["idnumber"] for row in rows}
     frameworks = {row["idnumber"] for row in db.execute("select idnumber from framework where kind = ?", (kind,))}

@@ -70,7 +70,9 @@ def _is_unchanged(db: sqlite3.Connection, settings: TotaraSettings, row: Row) ->
 
 def _is_manager_pending(settings: TotaraSettings, row: Row, pending: Rows) -> bool:
     manager_key = (row.get("manageridnumber"), row.get(_manager_column(settings)))
-    return all(manager_key) and any((other["useridnumber"], other["idnumber"]) == manager_key for other in pending if other is not row)
+    return all(manager_key) and any(
+        (other["useridnumber"], other["idnumber"]) == manager_key for other in pending if other is not row
+    )
 
 
 def _manager_column(settings: TotaraSettings) -> str:

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from sandbox.totara.hr_import import items, jobs, users
-from sandbox.totara.hr_import.file import EmptyFileError, InvalidFileError, ImportLog, NoFileError, Rows, read
+from sandbox.totara.hr_import.file import EmptyFileError, ImportLog, InvalidFileError, NoFileError, Rows, read
 from sandbox.totara.state import TotaraSettings
 
 Apply = Callable[[sqlite3.Connection, TotaraSettings, ImportLog, Rows, int], None]

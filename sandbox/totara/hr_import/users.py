@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from sandbox.totara import state
 from sandbox.totara.hr_import.checks import filter_valid_rows
-from sandbox.totara.hr_import.file import ImportLog, Rows, parse_date, parse_timestamp, noon_timestamp
+from sandbox.totara.hr_import.file import ImportLog, Rows, noon_timestamp, parse_date, parse_timestamp
 from sandbox.totara.state import TotaraSettings
 
 COLUMNS: Final = ("username", "email", "firstname", "lastname", "middlename", "department", "auth")
@@ -41,7 +41,9 @@ def _deactivate(db: sqlite3.Connection, settings: TotaraSettings, journal: Impor
         journal.info("suspenduser", f"suspended {idnumber}")
 
 
-def _upsert(db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog, row: dict[str, str], now: int) -> None:
+def _upsert(
+    db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog, row: dict[str, str], now: int
+) -> None:
     modified = parse_timestamp(row["timemodified"], settings) or 0
     matches = state.find(db, "user", idnumber=row["idnumber"], deleted=0)
     if not matches:

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Final, Literal
 
-from services.competency.meaning.training_records import Element
+from services.competency.translation.training_records import Element
 
 Kind = Literal["missing", "other_day", "other_expiry"]
 
@@ -62,12 +62,24 @@ def compare(confirmed: Sequence[ConfirmedCompletion], shown: Iterable[ElementInF
 def _find_difference(completion: ConfirmedCompletion, elements: Sequence[Element]) -> Difference | None:
     matches = [candidate for candidate in elements if candidate.competency_element_id == completion.element_id]
     matches = matches or [
-        candidate for candidate in elements if (candidate.competence_id, _format_date(candidate.date_from)) == (completion.competence_id, completion.achieved_on)
+        candidate
+        for candidate in elements
+        if (candidate.competence_id, _format_date(candidate.date_from))
+        == (completion.competence_id, completion.achieved_on)
     ]
     if not matches:
         return Difference(completion, "missing")
-    element = min(matches, key=lambda candidate: (_format_date(candidate.date_to) != completion.expires_on, candidate.competency_element_id))
-    description = f"element {element.competency_element_id}, {_format_date(element.date_from)} to {_format_date(element.date_to) or 'no end'}"
+    element = min(
+        matches,
+        key=lambda candidate: (
+            _format_date(candidate.date_to) != completion.expires_on,
+            candidate.competency_element_id,
+        ),
+    )
+    description = (
+        f"element {element.competency_element_id}, {_format_date(element.date_from)} to "
+        f"{_format_date(element.date_to) or 'no end'}"
+    )
     if _format_date(element.date_from) != completion.achieved_on:
         return Difference(completion, "other_day", description)
     if completion.expires_on and _format_date(element.date_to) != completion.expires_on:

@@ -14,11 +14,11 @@ from services.competency import store as people
 from services.competency.comparison import store
 from services.competency.comparison.compare import ConfirmedCompletion, Difference, ElementInFile, compare
 from services.competency.comparison.store import PendingComparison
-from services.competency.meaning.training_records import Element
+from services.competency.translation.training_records import Element
 from shared import events
-from shared.clock import LONDON
+from shared.common.clock import LONDON
 from shared.db.facts import FactStore
-from shared.db.numbered.barrier import BarrierStore
+from shared.db.sequencing.barrier import BarrierStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.messaging.message import Message
 
@@ -44,7 +44,10 @@ class FullFileComparer:
             uow.connection,
             [
                 PendingComparison(
-                    event.vpd, event.cause.file, event.cause.file_no, datetime.fromisoformat(event.shows).replace(tzinfo=LONDON)
+                    event.vpd,
+                    event.cause.file,
+                    event.cause.file_no,
+                    datetime.fromisoformat(event.shows).replace(tzinfo=LONDON),
                 )
                 for event in full
             ],
@@ -70,10 +73,18 @@ class FullFileComparer:
             await store.save_result(uow.connection, pending, compared, differences, self._work.clock.now())
             for difference in differences:
                 _publish_difference(uow, pending, difference)
-        log.info("compared with a full file", vpd=pending.vpd, file=pending.file, compared=compared, differences=len(differences))
+        log.info(
+            "compared with a full file",
+            vpd=pending.vpd,
+            file=pending.file,
+            compared=compared,
+            differences=len(differences),
+        )
         return 1
 
-    async def _compare(self, uow: UnitOfWork, pending: PendingComparison, confirmed: dict[str, list[ConfirmedCompletion]]) -> list[Difference]:
+    async def _compare(
+        self, uow: UnitOfWork, pending: PendingComparison, confirmed: dict[str, list[ConfirmedCompletion]]
+    ) -> list[Difference]:
         facts = await self._facts.load_live(uow.connection, [(pending.vpd, person) for person in confirmed])
         differences: list[Difference] = []
         for person, completions in confirmed.items():

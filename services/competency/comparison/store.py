@@ -27,13 +27,17 @@ class PendingComparison:
 async def enqueue(connection: AsyncConnection, files: Sequence[PendingComparison]) -> None:
     """Queue full files for comparison, ignoring any already queued."""
     for pending in files:
-        row = insert(COMPARISONS).values(vpd=pending.vpd, file_no=pending.file_no, file=pending.file, shows=pending.snapshot_at)
+        row = insert(COMPARISONS).values(
+            vpd=pending.vpd, file_no=pending.file_no, file=pending.file, shows=pending.snapshot_at
+        )
         await connection.execute(row.on_conflict_do_nothing())
 
 
 async def claim_next(connection: AsyncConnection) -> PendingComparison | None:
     """Lock and return the oldest ready full file that no other replica has claimed, or None."""
-    barrier_open = (GATES.c.vpd == COMPARISONS.c.vpd) & (GATES.c.stream == "feed") & (GATES.c.upto >= COMPARISONS.c.file_no)
+    barrier_open = (
+        (GATES.c.vpd == COMPARISONS.c.vpd) & (GATES.c.stream == "feed") & (GATES.c.upto >= COMPARISONS.c.file_no)
+    )
     query = select(COMPARISONS).where(COMPARISONS.c.compared_at.is_(None), exists().where(barrier_open))
     query = query.order_by(COMPARISONS.c.vpd, COMPARISONS.c.file_no).limit(1).with_for_update(skip_locked=True)
     row = (await connection.execute(query)).first()
@@ -48,12 +52,20 @@ class ConfirmedPage:
     last: str | None
 
 
-async def load_confirmed(connection: AsyncConnection, pending: PendingComparison, after: str, people: int) -> ConfirmedPage:
+async def load_confirmed(
+    connection: AsyncConnection, pending: PendingComparison, after: str, people: int
+) -> ConfirmedPage:
     """Return the completions confirmed before the file was created, for the next ``people`` after a person ID.
 
     The last item loaded for each completion counts, unless it has since been withdrawn.
     """
-    params = {"vpd": pending.vpd, "shows": pending.snapshot_at, "after": after, "people": people, "not_loaded": sorted(NOT_LOADED_CODES)}
+    params = {
+        "vpd": pending.vpd,
+        "shows": pending.snapshot_at,
+        "after": after,
+        "people": people,
+        "not_loaded": sorted(NOT_LOADED_CODES),
+    }
     by_person: dict[str, list[ConfirmedCompletion]] = defaultdict(list)
     for row in await connection.execute(_CONFIRMED, params):
         by_person[row.person_id].append(
@@ -67,7 +79,11 @@ async def load_confirmed(connection: AsyncConnection, pending: PendingComparison
 
 
 async def save_result(
-    connection: AsyncConnection, pending: PendingComparison, compared: int, differences: Sequence[Difference], now: datetime
+    connection: AsyncConnection,
+    pending: PendingComparison,
+    compared: int,
+    differences: Sequence[Difference],
+    now: datetime,
 ) -> None:
     """Store the result of a comparison."""
     for start in range(0, len(differences), 1000):

@@ -7,17 +7,17 @@ from fastapi import APIRouter, Header, HTTPException
 from fastapi.responses import Response
 
 from services.competency.compliance import reports
-from services.competency.compliance.reports import ComplianceScope
 from services.competency.compliance.export import MEDIA_TYPES, Format, export_report
+from services.competency.compliance.reports import ComplianceScope
 from services.competency.compliance.trend import compute_trend
-from shared.choices import MAX_COMPLIANCE_ROWS
-from shared.clock import Clock
+from shared.common.clock import Clock
+from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
 from shared.contracts import compliance as contract
+from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.db.engine import TrustReader
-from shared.json_types import Json
-from shared.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle
 
 Accept = Annotated[str, Header(description="application/json, text/csv, or XLSX.")]
 

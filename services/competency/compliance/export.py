@@ -5,7 +5,7 @@ from datetime import date
 from typing import Any, Final, Literal
 
 from services.competency.compliance.status import STATUSES
-from shared.spreadsheets import XLSX_MEDIA_TYPE, Sheet, write_csv, write_xlsx
+from shared.formats.spreadsheets import XLSX_MEDIA_TYPE, Sheet, write_csv, write_xlsx
 
 Format = Literal["json", "csv", "xlsx"]
 

@@ -20,7 +20,7 @@ from datetime import date
 import msgspec
 
 from services.competency.domain import Completion, Decision, ReportRow
-from services.competency.meaning.catalogue import Catalogue
+from services.competency.translation.catalogue import Catalogue
 from shared.facts import Fact
 
 
@@ -32,7 +32,9 @@ class Holding(msgspec.Struct, frozen=True, order=True, gc=False):
     expires_on: date | None
 
 
-def compute_holdings(facts: Iterable[Fact], catalogue: Catalogue, decided: Mapping[tuple[str, str], Decision]) -> list[Holding]:
+def compute_holdings(
+    facts: Iterable[Fact], catalogue: Catalogue, decided: Mapping[tuple[str, str], Decision]
+) -> list[Holding]:
     """Return a person's holdings in order, one for each competence and date that can count.
 
     ``facts`` are the person's live facts and ``decided`` is the result of ``decide`` for them.

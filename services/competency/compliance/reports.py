@@ -12,8 +12,8 @@ from services.competency import store as competency
 from services.competency.compliance import store
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.status import STATUS_FILTERS, STATUSES
-from shared.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
 from shared.config.compliance import ComplianceSettings
+from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
 
 
 @dataclass(frozen=True, slots=True)
@@ -171,7 +171,9 @@ _STATUS_SQL: Final = f"""
 )
 """  # noqa: S608 - made of constants
 
-_COUNTS: Final = ", ".join(f"count(*) FILTER (WHERE status = '{status_name}') AS {status_name}" for status_name in STATUSES)
+_COUNTS: Final = ", ".join(
+    f"count(*) FILTER (WHERE status = '{status_name}') AS {status_name}" for status_name in STATUSES
+)
 
 _GROUPS: Final[dict[ComplianceGrouping, tuple[str, str]]] = {
     "trust": ("CAST('' AS text)", "''"),

@@ -13,9 +13,9 @@ import msgspec
 
 from services.competency.compliance.staff import EVERYONE, make_trait
 from services.competency.compliance.targets import Target, meets_target
-from services.competency.meaning.catalogue import Definition
+from services.competency.translation.catalogue import Definition
 from shared.config.compliance import ComplianceRule, ComplianceSettings
-from shared.cstf import SUBJECTS, CoreSkill, parse_core_skill
+from shared.formats.cstf import SUBJECTS, CoreSkill, parse_core_skill
 
 _FALSE_FLAGS: Final = ("N", "NO")
 
@@ -89,7 +89,8 @@ class Requirements:
             (target, competence)
             for target in self.targets
             for competence, skill in known
-            if competence == target.competence_id or (skill is not None and meets_target(skill, target, higher_levels=higher))
+            if competence == target.competence_id
+            or (skill is not None and meets_target(skill, target, higher_levels=higher))
         )
 
     def implied(self) -> list[tuple[Target, Target]]:
@@ -99,7 +100,10 @@ class Requirements:
         counted twice for those who need level 2.
         """
         pairs = {
-            (general, specific) for general in self.targets for specific in self.targets if general != specific and self._is_met_by(general, specific)
+            (general, specific)
+            for general in self.targets
+            for specific in self.targets
+            if general != specific and self._is_met_by(general, specific)
         }
         return sorted(pair for pair in pairs if pair[::-1] not in pairs or pair[0] > pair[1])
 
@@ -107,7 +111,9 @@ class Requirements:
         if not specific.level:
             return False
         return meets_target(
-            CoreSkill(specific.subject, specific.level, specific.topic), general, higher_levels=self._settings.higher_levels
+            CoreSkill(specific.subject, specific.level, specific.topic),
+            general,
+            higher_levels=self._settings.higher_levels,
         )
 
     def _needs_from_esr(self, required: Iterable[EsrRequirement], day: date) -> list[TraitRequirement]:
@@ -115,16 +121,24 @@ class Requirements:
         if mode == "ignored":
             return []
         return [
-            TraitRequirement(requirement.audience_trait, self._target_for_competence(requirement.competence_id, requirement.competency_name), by_esr=mode == "first")
+            TraitRequirement(
+                requirement.audience_trait,
+                self._target_for_competence(requirement.competence_id, requirement.competency_name),
+                by_esr=mode == "first",
+            )
             for requirement in required
-            if requirement.is_active_on(day) and requirement.audience_trait and requirement.essential_flag.upper() not in _FALSE_FLAGS
+            if requirement.is_active_on(day)
+            and requirement.audience_trait
+            and requirement.essential_flag.upper() not in _FALSE_FLAGS
         ]
 
     def _needs_from_rules(self) -> list[TraitRequirement]:
         if self._settings.esr_requirements == "only":
             return []
         rules = self._settings.rules or [ComplianceRule(subject=subject) for subject in SUBJECTS.values()]
-        return [TraitRequirement(audience, self._target_for_rule(rule)) for rule in rules for audience in rule_traits(rule)]
+        return [
+            TraitRequirement(audience, self._target_for_rule(rule)) for rule in rules for audience in rule_traits(rule)
+        ]
 
     def _target_for_rule(self, rule: ComplianceRule) -> Target:
         if rule.subject:

@@ -4,7 +4,7 @@ import re
 from dataclasses import dataclass
 from typing import Final
 
-from shared.cstf import SUBJECTS, CoreSkill
+from shared.formats.cstf import SUBJECTS, CoreSkill
 
 _TITLES: Final = {key: title.capitalize() for title, key in SUBJECTS.items()}
 _RANGE: Final = re.compile(r"(\d+)(?:\s*-\s*(\d+))?")

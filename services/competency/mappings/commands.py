@@ -10,15 +10,15 @@ from sqlalchemy import Row, select
 from services.competency import queue, store
 from services.competency.deriver import DecisionDeriver
 from services.competency.mappings import versions
-from services.competency.mappings.validation import validate_mappings
 from services.competency.mappings.lms_certifications import load_certifications, load_completed_idnumbers
 from services.competency.mappings.preview import MappingPreviewer, changed_rows
 from services.competency.mappings.proposal import build_proposal
 from services.competency.mappings.successors import propose_successors
+from services.competency.mappings.validation import validate_mappings
 from services.competency.mappings.versions import BRIDGE_YAML, ActiveMappingVersion
-from services.competency.meaning.catalogue import Catalogue, competence_names
 from services.competency.schema import MAPPING_VERSIONS
-from shared.config.mappings import MappingSet, mappings_to_json, mappings_from_json
+from services.competency.translation.catalogue import Catalogue, competence_names
+from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_json
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -90,7 +90,8 @@ class MappingCommands:
             mappings, _ = await self._draft_or_active(uow, vpd)
             certifications = await load_certifications(uow.connection, vpd) or {}
         return [
-            msgspec.to_builtins(certification) | {"mapped": [row.said for row in mappings.mappings if row.certification == name]}
+            msgspec.to_builtins(certification)
+            | {"mapped": [row.said for row in mappings.mappings if row.certification == name]}
             for name, certification in sorted(certifications.items())
         ]
 
@@ -100,7 +101,9 @@ class MappingCommands:
             mappings, number = await self._draft_or_active(uow, vpd)
             catalogue = await self._deriver.load_catalogue(uow, vpd, mappings)
             known = [] if catalogue.listed is not None else await load_completed_idnumbers(uow.connection, vpd)
-            people = {entry["competence_id"]: entry["people"] for entry in await queue.list_unmapped(uow.connection, vpd)}
+            people = {
+                entry["competence_id"]: entry["people"] for entry in await queue.list_unmapped(uow.connection, vpd)
+            }
         return {"version": number, **build_proposal(catalogue, known, people, self._work.clock.today())}
 
     async def preview(self, vpd: str, limit: int) -> dict[str, Any]:
@@ -198,7 +201,9 @@ class MappingCommands:
     def _now(self) -> Any:  # noqa: ANN401 - a column's value
         return self._work.clock.now()
 
-    async def _write_draft(self, uow: UnitOfWork, vpd: str, status: ActiveMappingVersion, mappings: MappingSet, who: str, why: str) -> int:
+    async def _write_draft(
+        self, uow: UnitOfWork, vpd: str, status: ActiveMappingVersion, mappings: MappingSet, who: str, why: str
+    ) -> int:
         draft = await versions.get_draft(uow.connection, vpd)
         if draft is None:
             number = await versions.add_version(
@@ -206,7 +211,13 @@ class MappingCommands:
             )
         else:
             number = draft.version
-            content = {"content": mappings_to_json(mappings), "base": status.version, "who": who, "why": why, "at": self._now}
+            content = {
+                "content": mappings_to_json(mappings),
+                "base": status.version,
+                "who": who,
+                "why": why,
+                "at": self._now,
+            }
             await versions.update_version(uow.connection, vpd, number, **content)
         await self._audit(uow, vpd, "draft", number, who, why)
         return number
@@ -238,7 +249,10 @@ class MappingCommands:
 
     async def _activate(self, uow: UnitOfWork, vpd: str, old: int, new: int) -> int:
         """Replace one active version with another. Return the number of people queued for re-derivation."""
-        before, after = await self._deriver.load_mappings(uow, vpd, old), await self._deriver.load_mappings(uow, vpd, new)
+        before, after = (
+            await self._deriver.load_mappings(uow, vpd, old),
+            await self._deriver.load_mappings(uow, vpd, new),
+        )
         await versions.set_active(uow.connection, vpd, ActiveMappingVersion(new))
         return await self._enqueue_affected(uow, vpd, before, after)
 

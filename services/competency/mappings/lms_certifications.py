@@ -31,23 +31,34 @@ async def save_listings(connection: AsyncConnection, listings: Sequence[Certific
     for vpd, listing in sorted(newest.items()):
         before = await load_certifications(connection, vpd) or {}
         content = msgspec.json.encode(listing.certifications).decode()
-        result = await connection.execute(_UPSERT_LISTING, {"vpd": vpd, "number": listing.number, "certifications": content})
+        result = await connection.execute(
+            _UPSERT_LISTING, {"vpd": vpd, "number": listing.number, "certifications": content}
+        )
         if result.rowcount:
             changed[vpd] = [
-                new.idnumber for new in listing.certifications if _renewal_terms(before.get(new.idnumber)) != _renewal_terms(new)
+                new.idnumber
+                for new in listing.certifications
+                if _renewal_terms(before.get(new.idnumber)) != _renewal_terms(new)
             ]
     return changed
 
 
 def _index_by_idnumber(stored: object) -> CertificationsById:
-    return {certification.idnumber: certification for certification in msgspec.convert(stored, list[ListedCertification])}
+    return {
+        certification.idnumber: certification for certification in msgspec.convert(stored, list[ListedCertification])
+    }
 
 
 def _renewal_terms(certification: ListedCertification | None) -> tuple[str, ...] | None:
     """Return the terms that determine renewal dates, or None if the LMS reports none."""
     if certification is None or not certification.renewal:
         return None
-    return (certification.renewal, certification.active_period, certification.window_period, certification.minimum_active_period)
+    return (
+        certification.renewal,
+        certification.active_period,
+        certification.window_period,
+        certification.minimum_active_period,
+    )
 
 
 _COMPLETED_IDNUMBERS: Final = text("""

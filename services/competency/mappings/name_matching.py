@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from services.competency.compliance.targets import parse_levels
-from services.competency.meaning.catalogue import Definition
 from services.competency.renewal.periods import Period, PeriodUnit
+from services.competency.translation.catalogue import Definition
 from shared.errors import ConfigurationError
 
 _SUBJECT_ALIASES: Final[Mapping[str, tuple[str, ...]]] = {
@@ -100,7 +100,9 @@ class CertificationMatcher:
         """Return the certification that fits a competence best, and why."""
         if definition.skill is None:
             return self._match_by_name(definition)
-        ranked = [(rank, candidate) for candidate in self._parsed if (rank := self._rank(definition, candidate)) is not None]
+        ranked = [
+            (rank, candidate) for candidate in self._parsed if (rank := self._rank(definition, candidate)) is not None
+        ]
         if not ranked:
             return CertificationMatch()
         ranked.sort(key=lambda pair: (pair[0], pair[1].offer.idnumber), reverse=True)
@@ -108,7 +110,9 @@ class CertificationMatcher:
         tied = [candidate.offer.idnumber for rank, candidate in ranked if rank == best]
         others = tuple(candidate.offer.idnumber for _, candidate in ranked[1:])
         if len(tied) > 1:
-            return CertificationMatch("", sure=False, reason=f"{len(tied)} certifications fit: choose one", others=tuple(tied))
+            return CertificationMatch(
+                "", sure=False, reason=f"{len(tied)} certifications fit: choose one", others=tuple(tied)
+            )
         sure, reason = self._explain(definition, best, first)
         return CertificationMatch(first.offer.idnumber, sure=sure, reason=reason, others=others)
 
@@ -134,7 +138,11 @@ class CertificationMatcher:
 
     def levels_of(self, subject: str) -> set[str]:
         """Return the levels that a subject has."""
-        return {definition.skill.level for definition in self.definitions if definition.skill and definition.skill.subject == subject}
+        return {
+            definition.skill.level
+            for definition in self.definitions
+            if definition.skill and definition.skill.subject == subject
+        }
 
     def _topic_score(self, definition: Definition, candidate: _ParsedOption) -> int:
         """Score the words that indicate this topic (``Adult``) against others at the same level (``Paediatric``)."""
@@ -144,7 +152,9 @@ class CertificationMatcher:
         level = [other.skill for other in self.definitions if other.skill and other.skill.kind[:2] == skill.kind[:2]]
         own_words = _words(skill.topic)
         other_words = frozenset[str]().union(*(_words(other.topic) for other in level if other.kind != skill.kind))
-        return _count_matches(own_words - other_words, candidate.words) - _count_matches(other_words - own_words, candidate.words)
+        return _count_matches(own_words - other_words, candidate.words) - _count_matches(
+            other_words - own_words, candidate.words
+        )
 
     def _explain(self, definition: Definition, rank: _Rank, candidate: _ParsedOption) -> tuple[bool, str]:
         skill = definition.skill
@@ -161,7 +171,8 @@ class CertificationMatcher:
         if rank.period == 0 and skill:
             return (
                 False,
-                f"{reason}, but the LMS renews it after {Period.parse(candidate.offer.period)}, ESR after {skill.period}",
+                f"{reason}, but the LMS renews it after {Period.parse(candidate.offer.period)}, ESR after "
+                f"{skill.period}",
             )
         return True, reason
 
@@ -173,7 +184,11 @@ class CertificationMatcher:
     def _match_by_name(self, definition: Definition) -> CertificationMatch:
         """Find the certification whose name has the same words as a non-CSTF competence."""
         expected = _words(definition.competence_name.rstrip("|").rpartition("|")[2])
-        same = [candidate.offer.idnumber for candidate in self._parsed if expected and _words(candidate.offer.name) == expected]
+        same = [
+            candidate.offer.idnumber
+            for candidate in self._parsed
+            if expected and _words(candidate.offer.name) == expected
+        ]
         if len(same) != 1:
             return CertificationMatch(others=tuple(same))
         return CertificationMatch(same[0], sure=True, reason="The same name")
@@ -210,7 +225,9 @@ def _words(text: str) -> frozenset[str]:
 
 def _count_matches(keywords: Iterable[str], words: frozenset[str]) -> int:
     """Count the keywords present, including abbreviations such as ``paed`` for ``paediatric``."""
-    return sum(any(keyword == word or (len(word) > 3 and keyword.startswith(word)) for word in words) for keyword in keywords)
+    return sum(
+        any(keyword == word or (len(word) > 3 and keyword.startswith(word)) for word in words) for keyword in keywords
+    )
 
 
 def _period_months(period: str) -> int | None:

@@ -5,11 +5,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from services.competency import queue, store
-from services.competency.deriver import written_by_bridge, active_decisions
+from services.competency.deriver import active_decisions, written_by_bridge
 from services.competency.domain import Decision, PersonState, decide
-from services.competency.meaning.catalogue import competence_names
 from services.competency.store import PersonKey
-from shared.config.mappings import MappingSet, MappingRow
+from services.competency.translation.catalogue import competence_names
+from shared.config.mappings import MappingRow, MappingSet
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWorkFactory
 
@@ -66,7 +66,10 @@ class MappingPreviewer:
                 after = keys[-1][1]
         return {
             "people_looked_at": people,
-            "people": {direction: {"gain": _count_people(gains, direction), "lose": _count_people(losses, direction)} for direction in DIRECTIONS},
+            "people": {
+                direction: {"gain": _count_people(gains, direction), "lose": _count_people(losses, direction)}
+                for direction in DIRECTIONS
+            },
             "changes": _as_json(gains, losses, limit),
         }
 

@@ -8,10 +8,12 @@ import msgspec
 
 from services.competency.compliance.targets import Target
 from services.competency.mappings.name_matching import CertificationMatcher, CertificationOption
-from services.competency.meaning.catalogue import Catalogue, Definition
+from services.competency.translation.catalogue import Catalogue, Definition
 
 
-def build_proposal(catalogue: Catalogue, completed_idnumbers: Iterable[str], people: Mapping[str, int], day: date) -> dict[str, Any]:
+def build_proposal(
+    catalogue: Catalogue, completed_idnumbers: Iterable[str], people: Mapping[str, int], day: date
+) -> dict[str, Any]:
     """Return the certifications to choose from, and each unmapped competence with its best match.
 
     ``completed_idnumbers`` come from completions. ``people`` counts the holders of each competence, by ID. ``listed``
@@ -28,16 +30,28 @@ def build_proposal(catalogue: Catalogue, completed_idnumbers: Iterable[str], peo
 def _list_options(catalogue: Catalogue, completed_idnumbers: Iterable[str]) -> list[CertificationOption]:
     """Return the certifications that the LMS lists, or else those known from completions and mappings."""
     if catalogue.listed is not None:
-        return [CertificationOption(certification.idnumber, certification.name, certification.active_period) for _, certification in sorted(catalogue.listed.items())]
-    return [CertificationOption(name) for name in sorted({*completed_idnumbers, *(row.certification for row in catalogue.mapping_set.mappings)})]
+        return [
+            CertificationOption(certification.idnumber, certification.name, certification.active_period)
+            for _, certification in sorted(catalogue.listed.items())
+        ]
+    return [
+        CertificationOption(name)
+        for name in sorted({*completed_idnumbers, *(row.certification for row in catalogue.mapping_set.mappings)})
+    ]
 
 
-def _propose_matches(catalogue: Catalogue, options: list[CertificationOption], people: Mapping[str, int], day: date) -> list[dict[str, Any]]:
+def _propose_matches(
+    catalogue: Catalogue, options: list[CertificationOption], people: Mapping[str, int], day: date
+) -> list[dict[str, Any]]:
     """Return the CSTF competences, then others that someone holds or that match a certification's name.
 
     An ended competence is included while people hold it, but only towards the LMS, as ESR no longer accepts it.
     """
-    current = [definition for definition in catalogue.definitions.values() if definition.is_current_on(day) or people.get(definition.competence_id)]
+    current = [
+        definition
+        for definition in catalogue.definitions.values()
+        if definition.is_current_on(day) or people.get(definition.competence_id)
+    ]
     matcher = CertificationMatcher(options, current)
     proposals: list[dict[str, Any]] = []
     for definition in sorted(current, key=_sort_key):
@@ -47,8 +61,17 @@ def _propose_matches(catalogue: Catalogue, options: list[CertificationOption], p
         if definition.skill or holders or match.certification:
             # A non-CSTF competence goes to ESR only if the trust has listed it.
             both = definition.skill is not None and definition.is_current_on(day)
-            match_fields = {"certification": match.certification, "sure": match.sure, "reason": match.reason, "others": match.others}
-            usage_fields = {"people": holders, "direction": "both" if both else "to-lms", "ended": not definition.is_current_on(day)}
+            match_fields = {
+                "certification": match.certification,
+                "sure": match.sure,
+                "reason": match.reason,
+                "others": match.others,
+            }
+            usage_fields = {
+                "people": holders,
+                "direction": "both" if both else "to-lms",
+                "ended": not definition.is_current_on(day),
+            }
             proposals.append({**_describe(definition, matcher), **usage_fields, **match_fields})
     return proposals
 

@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from datetime import date, timedelta
 
-from services.competency.meaning.catalogue import Catalogue, Definition, version_family
-from shared.config.mappings import MappingSet, MappingRow
+from services.competency.translation.catalogue import Catalogue, Definition, version_family
+from shared.config.mappings import MappingRow, MappingSet
 
 Succession = tuple[int, MappingRow, Definition, Definition]
 """The mapping's 1-based number, the mapping, its ended definition, and the successor."""
@@ -19,7 +19,9 @@ def find_successions(catalogue: Catalogue) -> Iterator[Succession]:
         old = catalogue.definition_for(row)
         if old is None or old.date_to is None or old.skill is None:
             continue
-        later = [candidate for candidate in catalogue.definitions.values() if _is_successor(candidate, old, old.date_to)]
+        later = [
+            candidate for candidate in catalogue.definitions.values() if _is_successor(candidate, old, old.date_to)
+        ]
         new = max(later, key=lambda candidate: (candidate.date_from, candidate.competence_id), default=None)
         if new and all(mapping.certification != row.certification for mapping in catalogue.rows_for(new)):
             yield number, row, old, new
@@ -35,7 +37,9 @@ def propose_successors(catalogue: Catalogue) -> tuple[MappingSet, str]:
     rows: list[MappingRow] = []
     for number, row in enumerate(catalogue.mapping_set.mappings, start=1):
         rows += _split_row(row, replacements[number][1]) if number in replacements else [row]
-    proposed = catalogue.mapping_set.model_copy(update={"mappings": tuple(rows), "for_esr": _extend_for_esr(catalogue, replacements)})
+    proposed = catalogue.mapping_set.model_copy(
+        update={"mappings": tuple(rows), "for_esr": _extend_for_esr(catalogue, replacements)}
+    )
     pairs = sorted({(old.competence_id, new.competence_id) for old, new in replacements.values()})
     why = "; ".join(f"ESR ended {old} and started {new}" for old, new in pairs)
     return proposed, why

@@ -8,7 +8,7 @@ from itertools import combinations
 from typing import Any
 
 from services.competency.mappings.successors import find_successions
-from services.competency.meaning.catalogue import Catalogue, Definition, version_family
+from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from shared.config.mappings import MappingCode, MappingRow
 
 NumberedRow = tuple[int, MappingRow, Definition | None]
@@ -37,7 +37,10 @@ class MappingFinding:
 
 def validate_mappings(catalogue: Catalogue, day: date) -> list[MappingFinding]:
     """Return all findings on the business ``day``, errors first."""
-    rows = [(number, row, catalogue.definition_for(row)) for number, row in enumerate(catalogue.mapping_set.mappings, start=1)]
+    rows = [
+        (number, row, catalogue.definition_for(row))
+        for number, row in enumerate(catalogue.mapping_set.mappings, start=1)
+    ]
     findings = [
         *_check_definitions(rows),
         *_check_overlaps(rows),
@@ -81,11 +84,17 @@ def _check_cycles(rows: list[NumberedRow]) -> Iterator[MappingFinding]:
         used = {certification for node in cycle for certification, end in steps.get(node, ()) if end in cycle}
         if start == min(cycle) and len(cycle) > 1 and len(used) > 1:
             numbers = tuple(n for n, row, defined in rows if row.certification in used and _key(row, defined) in cycle)
-            yield MappingFinding(MappingCode.ME03, f"{', '.join(sorted(used))} lead to one another through ESR", numbers)
+            yield MappingFinding(
+                MappingCode.ME03, f"{', '.join(sorted(used))} lead to one another through ESR", numbers
+            )
 
 
 def _check_duplicate_versions(rows: Iterable[NumberedRow], catalogue: Catalogue) -> Iterator[MappingFinding]:
-    outgoing = [(number, row, first) for number, row, first in rows if first and row.to_esr and catalogue.is_sent_to_esr(row, first)]
+    outgoing = [
+        (number, row, first)
+        for number, row, first in rows
+        if first and row.to_esr and catalogue.is_sent_to_esr(row, first)
+    ]
     for (number, a, first), (other_number, b, second) in combinations(outgoing, 2):
         versions = first != second and version_family(first) == version_family(second)
         if versions and a.certification == b.certification and _spans_overlap(_span(a, first), _span(b, second)):
@@ -108,7 +117,9 @@ def _check_round_trips(rows: list[NumberedRow]) -> Iterator[MappingFinding]:
 
 
 def _check_coverage(rows: Iterable[NumberedRow], catalogue: Catalogue, day: date) -> Iterator[MappingFinding]:
-    covering = [(row, defined) for _, row, defined in rows if defined is not None and (row.until is None or day <= row.until)]
+    covering = [
+        (row, defined) for _, row, defined in rows if defined is not None and (row.until is None or day <= row.until)
+    ]
     in_lms = {defined.competence_id for row, defined in covering if row.to_lms}
     in_esr = {version_family(defined) for row, defined in covering if row.to_esr}
     for definition in sorted(catalogue.definitions.values(), key=lambda defined: defined.competence_name):
@@ -159,7 +170,9 @@ def _check_against_lms(rows: Iterable[NumberedRow], catalogue: Catalogue, day: d
         elif (listed := catalogue.listed_renewal(name)) is None:
             yield MappingFinding(MappingCode.MW07, f"'{name}' has no usable periods in the LMS", tuple(group))
         elif catalogue.renewal_for(name) != listed:
-            yield MappingFinding(MappingCode.MW06, f"the LMS renews '{name}' otherwise than 'renewals' says", tuple(group))
+            yield MappingFinding(
+                MappingCode.MW06, f"the LMS renews '{name}' otherwise than 'renewals' says", tuple(group)
+            )
 
 
 def _key(row: MappingRow, definition: Definition | None) -> str:

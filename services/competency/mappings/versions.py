@@ -9,9 +9,9 @@ from sqlalchemy import Row, func, insert, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import MAPPING_ACTIONS, MAPPING_STATE, MAPPING_VERSIONS
+from shared.common.credentials import describe_credential
 from shared.config.mappings import MappingSet, mappings_to_json
 from shared.db.bulk import build_bulk_insert
-from shared.service.credentials import describe_credential
 
 BRIDGE_YAML: Final = 0
 """The version of a trust that has never applied one: the mappings in ``bridge.yaml``."""
@@ -50,7 +50,9 @@ async def lock_exclusive(connection: AsyncConnection, vpd: str) -> ActiveMapping
 async def get_active(connection: AsyncConnection, vpd: str) -> ActiveMappingVersion:
     """Return a trust's active version without locking."""
     row = (await connection.execute(select(MAPPING_STATE).where(MAPPING_STATE.c.vpd == vpd))).first()
-    return ActiveMappingVersion(row.version, row.next_version, row.next_on) if row else ActiveMappingVersion(BRIDGE_YAML)
+    return (
+        ActiveMappingVersion(row.version, row.next_version, row.next_on) if row else ActiveMappingVersion(BRIDGE_YAML)
+    )
 
 
 async def set_active(connection: AsyncConnection, vpd: str, active: ActiveMappingVersion) -> None:

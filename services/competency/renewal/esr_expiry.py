@@ -54,7 +54,9 @@ def expiry_from_esr(
         )
 
 
-def _expiry_from_definition(achieved: date, frequency: int | None, units: str, competence_id: str, rules: ExpiryRules) -> Expiry:
+def _expiry_from_definition(
+    achieved: date, frequency: int | None, units: str, competence_id: str, rules: ExpiryRules
+) -> Expiry:
     period = Period.parse(f"{frequency} {units}") if frequency else None
     if period is None:
         return Expiry(None, f"does not expire: ESR definition {competence_id} has no renewal period")

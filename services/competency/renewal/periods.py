@@ -13,7 +13,7 @@ from enum import StrEnum
 from typing import Final, Self
 from zoneinfo import ZoneInfo
 
-from shared.clock import LONDON
+from shared.common.clock import LONDON
 from shared.errors import ConfigurationError
 
 #: Longest count that is read; with it no date of this century leaves the calendar.

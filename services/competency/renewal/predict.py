@@ -10,7 +10,14 @@ from datetime import datetime
 from enum import IntEnum, StrEnum
 
 from services.competency.renewal.periods import to_utc
-from services.competency.renewal.totara_expiry import CertificationDates, RenewalMethod, RenewalRules, dates_for_history, dates_for_learner, dates_for_upload
+from services.competency.renewal.totara_expiry import (
+    CertificationDates,
+    RenewalMethod,
+    RenewalRules,
+    dates_for_history,
+    dates_for_learner,
+    dates_for_upload,
+)
 
 
 class TotaraStatus(StrEnum):
@@ -106,7 +113,9 @@ class PredictedOutcome:
     steps: tuple[HourlyTransition, ...] = field(default=())
 
 
-def predict_state(record: TotaraCertificationState, renewal: RenewalRules, upload: UploadRow, now: datetime) -> PredictedOutcome:
+def predict_state(
+    record: TotaraCertificationState, renewal: RenewalRules, upload: UploadRow, now: datetime
+) -> PredictedOutcome:
     """Return Totara's state after the upload and the following hourly task at ``now``."""
     outcome = after_upload(record, renewal, upload)
     next_record, steps = after_hourly_task(outcome.record, now)
@@ -125,7 +134,9 @@ def after_upload(record: TotaraCertificationState, renewal: RenewalRules, upload
     archives = record.state is TotaraStatus.CERTIFIED or not record.is_consistent
     archived = _current_history_row(record) if archives else frozenset()
     effect = UploadEffect.ARCHIVED_AND_CERTIFIED if archived else UploadEffect.CERTIFIED
-    return PredictedOutcome(_certified_state(record, dates, record.history | archived), effect, f"{dates.reason}; {why}")
+    return PredictedOutcome(
+        _certified_state(record, dates, record.history | archived), effect, f"{dates.reason}; {why}"
+    )
 
 
 def after_learner(record: TotaraCertificationState, renewal: RenewalRules, completed: datetime) -> PredictedOutcome:
@@ -136,7 +147,9 @@ def after_learner(record: TotaraCertificationState, renewal: RenewalRules, compl
     return PredictedOutcome(_certified_state(record, dates, record.history), UploadEffect.CERTIFIED, dates.reason)
 
 
-def after_hourly_task(record: TotaraCertificationState, now: datetime) -> tuple[TotaraCertificationState, tuple[HourlyTransition, ...]]:
+def after_hourly_task(
+    record: TotaraCertificationState, now: datetime
+) -> tuple[TotaraCertificationState, tuple[HourlyTransition, ...]]:
     """Return Totara's state after its hourly task at ``now``, and the transitions made.
 
     The task opens due windows, copying the record to the history, and then expires overdue records. An old record goes
@@ -158,7 +171,9 @@ def after_hourly_task(record: TotaraCertificationState, now: datetime) -> tuple[
 
 def loses_anniversary(record: TotaraCertificationState, renewal: RenewalRules, upload: UploadRow) -> bool:
     """Whether the row omits the due date from which an expired person's next expiry should be counted."""
-    return record.state is TotaraStatus.EXPIRED and renewal.method is not RenewalMethod.COMPLETION and upload.due is None
+    return (
+        record.state is TotaraStatus.EXPIRED and renewal.method is not RenewalMethod.COMPLETION and upload.due is None
+    )
 
 
 def _would_certify(record: TotaraCertificationState, upload: UploadRow) -> tuple[bool, str]:
@@ -180,7 +195,9 @@ def _current_history_row(record: TotaraCertificationState) -> frozenset[tuple[da
     return frozenset({(record.completed, record.expires)}) if record.completed and record.expires else frozenset()
 
 
-def _certified_state(record: TotaraCertificationState, dates: CertificationDates, history: frozenset[tuple[datetime, datetime]]) -> TotaraCertificationState:
+def _certified_state(
+    record: TotaraCertificationState, dates: CertificationDates, history: frozenset[tuple[datetime, datetime]]
+) -> TotaraCertificationState:
     return TotaraCertificationState(
         TotaraStatus.CERTIFIED,
         completed=dates.completed,

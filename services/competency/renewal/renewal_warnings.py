@@ -12,11 +12,11 @@ from typing import Final
 from services.competency.renewal.esr_expiry import Expiry
 from services.competency.renewal.periods import to_utc, uk_day
 from services.competency.renewal.predict import (
+    HourlyTransition,
+    PredictedOutcome,
+    TotaraCertificationState,
     UploadAction,
     UploadEffect,
-    TotaraCertificationState,
-    PredictedOutcome,
-    HourlyTransition,
     UploadRow,
     after_upload,
     loses_anniversary,
@@ -122,10 +122,17 @@ class RenewalCode(codes.Code):
 
 
 # A row with one of these codes is useless or harmful in the LMS. Withhold it, or upload it as history only.
-WITHHOLD_CODES: Final = frozenset({
-    RenewalCode.PAST_EXPIRY, RenewalCode.OLDER_THAN_HELD, RenewalCode.HELD_ALREADY, RenewalCode.STALE_FOR_UNCERTIFIED, RenewalCode.INCONSISTENT,
-    RenewalCode.TWICE_IN_FILE, RenewalCode.CURRENT_IN_FILE,
-})  # fmt: skip
+WITHHOLD_CODES: Final = frozenset(
+    {
+        RenewalCode.PAST_EXPIRY,
+        RenewalCode.OLDER_THAN_HELD,
+        RenewalCode.HELD_ALREADY,
+        RenewalCode.STALE_FOR_UNCERTIFIED,
+        RenewalCode.INCONSISTENT,
+        RenewalCode.TWICE_IN_FILE,
+        RenewalCode.CURRENT_IN_FILE,
+    }
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,7 +144,11 @@ class RenewalWarning:
 
 
 def upload_warnings(
-    record: TotaraCertificationState, renewal: RenewalRules, upload: UploadRow, now: datetime, esr_expiry: Expiry | None = None
+    record: TotaraCertificationState,
+    renewal: RenewalRules,
+    upload: UploadRow,
+    now: datetime,
+    esr_expiry: Expiry | None = None,
 ) -> tuple[RenewalWarning, ...]:
     """Return warnings that an upload at ``now`` would harm the record or make ESR and the LMS differ.
 
@@ -164,7 +175,12 @@ def file_warnings(
     results = []
     for index, (person, certification, day) in enumerate(rows):
         if row_counts[person, certification] > 1:
-            results.append((index, RenewalWarning(RenewalCode.TWICE_IN_FILE, "The file has more than one row for this certification.")))
+            results.append(
+                (
+                    index,
+                    RenewalWarning(RenewalCode.TWICE_IN_FILE, "The file has more than one row for this certification."),
+                )
+            )
         if current.get((person, certification)) == day:
             text = f"The LMS is already certified on {day}; beside a newer row this destroys completions."
             results.append((index, RenewalWarning(RenewalCode.CURRENT_IN_FILE, text)))
@@ -176,29 +192,44 @@ def _row_warnings(record: TotaraCertificationState, upload: UploadRow, now: date
     if upload.action is UploadAction.HISTORY:
         yield RenewalWarning(RenewalCode.NOT_CERTIFYING, f"The upload saves {day} to the history and certifies nobody.")
     if completed > to_utc(now):
-        yield RenewalWarning(RenewalCode.IN_THE_FUTURE, f"The completion date {day} is in the future; the LMS takes it all the same.")
+        yield RenewalWarning(
+            RenewalCode.IN_THE_FUTURE, f"The completion date {day} is in the future; the LMS takes it all the same."
+        )
     if not record.is_consistent:
         text = "The LMS's record is inconsistent; it would be replaced whatever the date. Mend it in the LMS first."
         yield RenewalWarning(RenewalCode.INCONSISTENT, text)
     elif record.completed and completed < record.completed:
         held_day = uk_day(record.completed)
-        yield RenewalWarning(RenewalCode.OLDER_THAN_HELD, f"{day} is older than {held_day} in the LMS; it becomes history only.")
+        yield RenewalWarning(
+            RenewalCode.OLDER_THAN_HELD, f"{day} is older than {held_day} in the LMS; it becomes history only."
+        )
     elif record.completed == completed or completed in {completed_at for completed_at, _ in record.history}:
-        yield RenewalWarning(RenewalCode.HELD_ALREADY, f"The LMS holds a completion on {day} already; sending it again adds copies.")
+        yield RenewalWarning(
+            RenewalCode.HELD_ALREADY, f"The LMS holds a completion on {day} already; sending it again adds copies."
+        )
     elif not record.certified and record.last_completed and completed < record.last_completed:
-        text = f"{day} is older than {uk_day(record.last_completed)} in the history, yet would certify: the record moves back."
+        text = (
+            f"{day} is older than {uk_day(record.last_completed)} in the history, yet would certify: the record moves "
+            "back."
+        )
         yield RenewalWarning(RenewalCode.STALE_FOR_UNCERTIFIED, text)
     if record.suspended:
-        yield RenewalWarning(RenewalCode.SUSPENDED, "The account is suspended: window and expiry wait until it is opened again.")
+        yield RenewalWarning(
+            RenewalCode.SUSPENDED, "The account is suspended: window and expiry wait until it is opened again."
+        )
 
 
-def _date_warnings(record: TotaraCertificationState, renewal: RenewalRules, upload: UploadRow, after: PredictedOutcome) -> Iterator[RenewalWarning]:
+def _date_warnings(
+    record: TotaraCertificationState, renewal: RenewalRules, upload: UploadRow, after: PredictedOutcome
+) -> Iterator[RenewalWarning]:
     updated = after.record
     if loses_anniversary(record, renewal, upload):
         text = "The person's certification has expired; without the old expiry as due date the LMS counts anew."
         yield RenewalWarning(RenewalCode.ANNIVERSARY_LOST, text)
     if not updated.is_consistent:
-        yield RenewalWarning(RenewalCode.NEVER_OPENS, "The window period is longer than the active period; it never opens or expires.")
+        yield RenewalWarning(
+            RenewalCode.NEVER_OPENS, "The window period is longer than the active period; it never opens or expires."
+        )
     if record.is_consistent and record.expires and record.baseline and record.expires > record.baseline:
         text = f"The expiry was extended to {uk_day(record.expires)}; the upload counts from {uk_day(record.baseline)}."
         yield RenewalWarning(RenewalCode.EXTENSION_LOST, text)
@@ -214,7 +245,8 @@ def _hourly_task_warnings(outcome: PredictedOutcome) -> Iterator[RenewalWarning]
         yield RenewalWarning(RenewalCode.PAST_EXPIRY, text)
     elif HourlyTransition.WINDOW_OPENED in outcome.steps and outcome.record.window_opens:
         text = (
-            f"Its window opened on {uk_day(outcome.record.window_opens)} already: the learner's progress is reset within "
+            f"Its window opened on {uk_day(outcome.record.window_opens)} already: the learner's progress is reset "
+            "within "
             "the hour."
         )
         yield RenewalWarning(RenewalCode.PAST_WINDOW, text)
@@ -225,9 +257,14 @@ def _esr_mismatch_warnings(after: PredictedOutcome, esr_expiry: Expiry | None) -
         return
     lms_expiry = uk_day(after.record.expires)
     if esr_expiry.day is None:
-        yield RenewalWarning(RenewalCode.ONE_SIDE_EXPIRES, f"The LMS would expire on {lms_expiry}; in ESR it {esr_expiry.reason}.")
+        yield RenewalWarning(
+            RenewalCode.ONE_SIDE_EXPIRES, f"The LMS would expire on {lms_expiry}; in ESR it {esr_expiry.reason}."
+        )
     elif esr_expiry.day != lms_expiry:
         days = abs((lms_expiry - esr_expiry.day).days)
         gap = "1 day" if days == 1 else f"{days} days"
-        text = f"{gap} apart: the LMS would expire on {lms_expiry} ({after.reason}), ESR on {esr_expiry.day} ({esr_expiry.reason})."
+        text = (
+            f"{gap} apart: the LMS would expire on {lms_expiry} ({after.reason}), ESR on {esr_expiry.day} "
+            f"({esr_expiry.reason})."
+        )
         yield RenewalWarning(RenewalCode.DATES_DIFFER, text)

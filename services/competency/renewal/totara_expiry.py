@@ -11,8 +11,8 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
-from services.competency.renewal.periods import Period, to_utc, subtract_period, add_period
-from shared.clock import LONDON
+from services.competency.renewal.periods import Period, add_period, subtract_period, to_utc
+from shared.common.clock import LONDON
 from shared.errors import ConfigurationError
 
 # More steps than any fixed date needs. Prevents an endless loop on a period that makes no progress.
@@ -71,7 +71,9 @@ class CertificationDates:
         return self.completed <= self.window_opens <= self.expires
 
 
-def calculate_dates(renewal: RenewalRules, completed: datetime, expires: datetime | None, due: datetime | None) -> CertificationDates:
+def calculate_dates(
+    renewal: RenewalRules, completed: datetime, expires: datetime | None, due: datetime | None
+) -> CertificationDates:
     """Return the dates that result from a completion.
 
     For ``expires`` and ``due``, see ``dates_for_learner``, ``dates_for_upload`` and ``dates_for_history``. Naive
@@ -80,10 +82,17 @@ def calculate_dates(renewal: RenewalRules, completed: datetime, expires: datetim
     completed_utc = to_utc(completed)
     base, why = _base_date(renewal, completed_utc, to_utc(expires) if expires else None, to_utc(due) if due else None)
     expiry = add_period(base, renewal.active)
-    return CertificationDates(completed_utc, expiry, subtract_period(expiry, renewal.window), f"{renewal.active} from {_format_uk_time(base)}, {why}")
+    return CertificationDates(
+        completed_utc,
+        expiry,
+        subtract_period(expiry, renewal.window),
+        f"{renewal.active} from {_format_uk_time(base)}, {why}",
+    )
 
 
-def dates_for_learner(renewal: RenewalRules, completed: datetime, expires: datetime | None, due: datetime | None) -> CertificationDates:
+def dates_for_learner(
+    renewal: RenewalRules, completed: datetime, expires: datetime | None, due: datetime | None
+) -> CertificationDates:
     """Return the dates when the learner completes in the LMS (17.3).
 
     ``expires``: the record's expiry with any extension, None when assigned or expired; ``due``: the programme's due
@@ -92,7 +101,9 @@ def dates_for_learner(renewal: RenewalRules, completed: datetime, expires: datet
     return calculate_dates(renewal, completed, expires, due)
 
 
-def dates_for_upload(renewal: RenewalRules, completed: datetime, baseline: datetime | None, due: datetime | None) -> CertificationDates:
+def dates_for_upload(
+    renewal: RenewalRules, completed: datetime, baseline: datetime | None, due: datetime | None
+) -> CertificationDates:
     """Return the dates when an upload certifies.
 
     ``baseline``: the record's expiry without any extension, None when assigned or expired; ``due``: the file's own.
@@ -133,18 +144,24 @@ def _base_from_expiry(renewal: RenewalRules, completed: datetime, expires: datet
     return expires, "the expiry before, as it was renewed in its window"
 
 
-def _base_from_fixed_date(renewal: RenewalRules, completed: datetime, fixed_date: datetime | None) -> tuple[datetime, str]:
+def _base_from_fixed_date(
+    renewal: RenewalRules, completed: datetime, fixed_date: datetime | None
+) -> tuple[datetime, str]:
     base = fixed_date or completed
     if renewal.minimum is None:
         return base, "the fixed date" if fixed_date else "the completion, as no date was set"
     active, minimum = renewal.active, renewal.minimum
-    base = _step_while(base, lambda at: subtract_period(at, minimum) >= completed, lambda at: subtract_period(at, active))
+    base = _step_while(
+        base, lambda at: subtract_period(at, minimum) >= completed, lambda at: subtract_period(at, active)
+    )
     earliest_expiry = add_period(completed, minimum)
     base = _step_while(base, lambda at: add_period(at, active) < earliest_expiry, lambda at: add_period(at, active))
     return base, f"the fixed date that leaves at least {minimum}"
 
 
-def _step_while(base: datetime, condition: Callable[[datetime], bool], step: Callable[[datetime], datetime]) -> datetime:
+def _step_while(
+    base: datetime, condition: Callable[[datetime], bool], step: Callable[[datetime], datetime]
+) -> datetime:
     """Apply ``step`` while the condition holds. Raises ConfigurationError if that does not end."""
     for _ in range(MAX_STEPS):
         if not condition(base):

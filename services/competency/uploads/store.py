@@ -40,7 +40,10 @@ async def list_due(connection: AsyncConnection, people: Sequence[PersonKey]) -> 
 
 
 async def record_results(
-    connection: AsyncConnection, checked: Iterable[UploadKey], to_retry: Iterable[UploadKey], finished: Iterable[UploadKey]
+    connection: AsyncConnection,
+    checked: Iterable[UploadKey],
+    to_retry: Iterable[UploadKey],
+    finished: Iterable[UploadKey],
 ) -> None:
     """Mark uploads as checked, schedule retries, and delete those now shown or no longer needed."""
     for statement, keys in ((_MARK_CHECKED, checked), (_MARK_RETRY, to_retry), (_DELETE_FINISHED, finished)):

@@ -16,7 +16,7 @@ from services.competency.decision_events import publish_decision
 from services.competency.deriver import NO_CAUSE, DecisionDeriver
 from services.competency.domain import is_shown_in_lms
 from services.competency.renewal.renewal_warnings import RenewalCode
-from services.competency.store import StoredDecision, PersonKey
+from services.competency.store import PersonKey, StoredDecision
 from services.competency.uploads import store
 from services.competency.uploads.store import UploadKey
 from shared import events
@@ -34,7 +34,9 @@ MAX_WRITE_ATTEMPTS: Final = 3
 PEOPLE_PER_BATCH: Final = 500
 """People checked in one transaction."""
 
-NOT_SHOWN_WARNING: Final = f"{RenewalCode.NOT_SHOWN} It was written {MAX_WRITE_ATTEMPTS} times, and the LMS does not show it."
+NOT_SHOWN_WARNING: Final = (
+    f"{RenewalCode.NOT_SHOWN} It was written {MAX_WRITE_ATTEMPTS} times, and the LMS does not show it."
+)
 
 log = structlog.get_logger(__name__)
 
@@ -57,7 +59,9 @@ class UploadVerifier:
                 key = (event.vpd, event.person_id, event.key)
                 written[key] = max(event.revision, written.get(key, 0))
         await store.record_written(uow.connection, written, now)
-        reported_vpds = [event.vpd for event in relevant if isinstance(event, events.FileCompleted) and event.cause.stream == "lms"]
+        reported_vpds = [
+            event.vpd for event in relevant if isinstance(event, events.FileCompleted) and event.cause.stream == "lms"
+        ]
         await store.mark_due(uow.connection, reported_vpds, now - REPORT_GRACE_PERIOD)
 
     async def run(self) -> int:
@@ -91,7 +95,9 @@ class UploadVerifier:
                 else:
                     changed += _set_warning(key, stored, warn=True)
             await people.save_decisions(uow.connection, changed)
-            await store.record_results(uow.connection, [(row.vpd, row.person_id, row.key) for row in pending], to_retry, finished)
+            await store.record_results(
+                uow.connection, [(row.vpd, row.person_id, row.key) for row in pending], to_retry, finished
+            )
         if to_retry:
             log.info("written again: the LMS does not show it", count=len(to_retry))
         return len(pending)

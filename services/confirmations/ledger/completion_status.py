@@ -3,11 +3,13 @@
 from collections.abc import Sequence
 from typing import Any
 
-from shared.answers.remedies import get_remedy
-from shared.answers.descriptions import NEXT_STEPS
+from shared.contracts.confirmation_codes.descriptions import NEXT_STEPS
+from shared.contracts.confirmation_codes.remedies import get_remedy
 
 
-def describe_status(completion: Any, items: Sequence[dict[str, Any]], differences: Sequence[dict[str, Any]]) -> dict[str, str]:  # noqa: ANN401 - a row
+def describe_status(
+    completion: Any, items: Sequence[dict[str, Any]], differences: Sequence[dict[str, Any]]
+) -> dict[str, str]:  # noqa: ANN401 - a row
     """Return the state, code and next step, from the newest item and the LMS's latest report.
 
     ``completion`` is the stored completion, or None if only its items are known.

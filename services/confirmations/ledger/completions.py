@@ -12,9 +12,9 @@ from services.confirmations.deadlines import due_at
 from services.confirmations.ledger.completion_status import describe_status
 from services.confirmations.schema import COMPLETIONS, DIFFERENCES, ITEMS
 from services.confirmations.store import item_json
-from shared.answers.descriptions import describe_code
-from shared.choices import MAX_COMPLETION_HISTORIES
 from shared.config import CompletionPolicy, FileCalendar, TrustConfig
+from shared.contracts.choices import MAX_COMPLETION_HISTORIES
+from shared.contracts.confirmation_codes.descriptions import describe_code
 
 CompletionKey = tuple[str, str]
 """A completion of a trust: (person ID, key)."""
@@ -68,7 +68,9 @@ async def _page_keys(
     return keys, "~".join(keys[-1]) if len(keys) == limit else ""
 
 
-async def _load_completions(connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey]) -> dict[CompletionKey, Row[Any]]:
+async def _load_completions(
+    connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey]
+) -> dict[CompletionKey, Row[Any]]:
     query = select(COMPLETIONS).where(
         COMPLETIONS.c.vpd == vpd, tuple_(COMPLETIONS.c.person_id, COMPLETIONS.c.key).in_(keys)
     )
@@ -130,7 +132,9 @@ def _ledger_entry(
         "person_id": key[0],
         "key": key[1],
         "completed": _describe_completion(completion) if completion is not None and completion.revision else None,
-        "withdrawn": {"reason": completion.withdrawn_reason} if completion is not None and completion.withdrawn > completion.revision else None,
+        "withdrawn": {"reason": completion.withdrawn_reason}
+        if completion is not None and completion.withdrawn > completion.revision
+        else None,
         "withheld": describe_withheld(completion) if completion is not None and completion.withheld else None,
         "items": items,
         "differences": differences,

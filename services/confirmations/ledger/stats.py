@@ -11,9 +11,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from sqlalchemy.sql import ColumnElement
 
 from services.confirmations.schema import ANSWERS, FINDINGS, ITEMS, SENT_FILES
-from shared.answers.descriptions import describe_code
-from shared.choices import MAX_ROWS
 from shared.codes import ConfirmationCode as C
+from shared.contracts.choices import MAX_ROWS
+from shared.contracts.confirmation_codes.descriptions import describe_code
 
 MAX_PAGE_ROWS: Final = MAX_ROWS
 """Maximum rows in a page."""
@@ -67,7 +67,9 @@ async def count_refused(connection: AsyncConnection, vpd: str) -> dict[str, int]
 async def summarise_open(connection: AsyncConnection, vpd: str) -> dict[str, Any]:
     """Return how many items are open, how many overdue and not sent again since, and when the oldest was sent."""
     condition = and_(ITEMS.c.vpd == vpd, ITEMS.c.state == "open", ~was_resent())
-    query = select(func.count(), count_where(ITEMS.c.overdue_at.is_not(None)), func.min(ITEMS.c.sent_at)).where(condition)
+    query = select(func.count(), count_where(ITEMS.c.overdue_at.is_not(None)), func.min(ITEMS.c.sent_at)).where(
+        condition
+    )
     number, overdue, oldest = (await connection.execute(query)).one()
     return {"open": number, "overdue": overdue, "oldest": oldest}
 

@@ -12,19 +12,19 @@ import msgspec
 
 from services.console import audit, store
 from services.console.audit import DeadLetterAction
+from services.console.dead_letters.search import Selection, build_query, hash_search
 from services.console.dead_letters.validation import RecordFinding, RecordValidator, get_advice, list_new_findings
-from services.console.dead_letters.search import Selection, hash_search, build_query
 from services.console.dead_letters.views import to_detail, to_summary
 from services.console.domain import (
-    DeadLetterError,
     DeadLetter,
+    DeadLetterError,
     check_discard,
     check_edit,
     check_replay,
     check_undo,
 )
-from services.console.search_hashes import compute_search_hashes
 from services.console.schema import LETTERS
+from services.console.search_hashes import compute_search_hashes
 from shared import records
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.messaging.message import Message
@@ -147,11 +147,15 @@ class DeadLetterCommands:
         hashes = compute_search_hashes(key, after, self._schemas.get_key_columns(after))
         edit_columns = {"at": self._now, "who": self._who, "why": why, "columns": changed}
         await store.save_edit(uow.connection, row, after.body, hashes, **edit_columns)
-        entry = DeadLetterAction(self._who, "edit", why, 0, tuple(changed), {"edits": row.edits}, {"edits": row.edits + 1})
+        entry = DeadLetterAction(
+            self._who, "edit", why, 0, tuple(changed), {"edits": row.edits}, {"edits": row.edits + 1}
+        )
         await audit.record_actions(uow.connection, row.vpd, self._now, [(row.id, entry)])
         return changed
 
-    async def _update_selected(self, vpd: str, selection: Selection, action: str, why: str, values: Mapping[str, Any]) -> int:
+    async def _update_selected(
+        self, vpd: str, selection: Selection, action: str, why: str, values: Mapping[str, Any]
+    ) -> int:
         """Update the selected dead letters in chunks, in id order."""
         done, last = 0, ""
         while True:
@@ -183,7 +187,13 @@ class DeadLetterCommands:
         return done
 
     async def _record_action(
-        self, uow: UnitOfWork, row: store.AnyRow, action: str, why: str, before: Mapping[str, Any], after: Mapping[str, Any]
+        self,
+        uow: UnitOfWork,
+        row: store.AnyRow,
+        action: str,
+        why: str,
+        before: Mapping[str, Any],
+        after: Mapping[str, Any],
     ) -> None:
         entry = DeadLetterAction(self._who, action, why, before=before, after=after)
         await audit.record_actions(uow.connection, row.vpd, self._now, [(row.id, entry)])
@@ -195,12 +205,16 @@ class DeadLetterCommands:
         return row
 
 
-async def list_next_ids(uow: UnitOfWork, vpd: str, selection: Selection, now: datetime, after: str, limit: int) -> list[str]:
+async def list_next_ids(
+    uow: UnitOfWork, vpd: str, selection: Selection, now: datetime, after: str, limit: int
+) -> list[str]:
     """Return the next letters of a selection, by id, after the one with the id ``after``."""
     ids = sorted({letter_id for letter_id in selection.ids if letter_id > after})[:limit]
     if selection.search is None:
         return ids
-    statement = build_query(vpd, await hash_search(uow.connection, vpd, selection.search), now).with_only_columns(LETTERS.c.id)
+    statement = build_query(vpd, await hash_search(uow.connection, vpd, selection.search), now).with_only_columns(
+        LETTERS.c.id
+    )
     if selection.ids:
         statement = statement.where(store.match_ids(vpd, ids))
     rows = await uow.connection.scalars(statement.where(LETTERS.c.id > after).order_by(LETTERS.c.id).limit(limit))

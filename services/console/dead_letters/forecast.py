@@ -11,8 +11,8 @@ from typing import Final, Literal
 
 from services.console.dead_letters.validation import RecordFinding
 from shared.accounting import Fate
-from shared.choices import DeadLetterState
 from shared.codes import LmsCode
+from shared.contracts.choices import DeadLetterState
 from shared.esr.faults import RecordCode
 
 ExpectedResult = Literal["apply", "superseded", "unchanged", "fail_again", "unknown", "left_out", "close"]

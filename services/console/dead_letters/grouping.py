@@ -7,13 +7,15 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.dead_letters.validation import get_advice, get_meaning
-from shared.choices import DeadLetterState
+from shared.contracts.choices import DeadLetterState
 
 MAX_COUNTED: Final = 20_000
 """The count of one cause stops here."""
 
 
-async def list_groups_by_cause(connection: AsyncConnection, vpd: str, state: DeadLetterState = "open") -> list[dict[str, Any]]:
+async def list_groups_by_cause(
+    connection: AsyncConnection, vpd: str, state: DeadLetterState = "open"
+) -> list[dict[str, Any]]:
     """Return the causes of a trust's dead letters in one state, largest first.
 
     ``more`` means that the count was capped, because a full count would take too long. ``first_at`` is the first

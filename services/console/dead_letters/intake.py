@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.dead_letters.validation import RecordValidator
 from services.console.search_hashes import SearchHashes, compute_search_hashes
-from services.console.store import make_cause, add_staff_hashes, get_or_create_staff_key
+from services.console.store import add_staff_hashes, get_or_create_staff_key, make_cause
 from shared.messaging.message import Message, derived_id
 
 _PACK: Final = msgspec.msgpack.Encoder()
@@ -58,7 +58,9 @@ async def _store_distinct(
     columns: dict[str, Any] = {name: [row[name] for row in rows] for name in rows[0]}
     stored = (await connection.execute(_UPSERT, columns | {"at": now})).all()
     pairs = zip(batch, hashes, strict=True)
-    await add_staff_hashes(connection, [(message.vpd, hash_, name) for (name, message), identity in pairs for hash_ in identity.staff])
+    await add_staff_hashes(
+        connection, [(message.vpd, hash_, name) for (name, message), identity in pairs for hash_ in identity.staff]
+    )
     reopened = [(row.vpd, row.id) for row in stored if row.again]
     if reopened:
         codes = {(message.vpd, name): message.code for name, message in batch}
@@ -73,14 +75,20 @@ async def _store_distinct(
     return reopened
 
 
-async def _rekey_conflicts(connection: AsyncConnection, batch: Sequence[IdentifiedLetter], stored: Collection[LetterKey]) -> list[IdentifiedLetter]:
+async def _rekey_conflicts(
+    connection: AsyncConnection, batch: Sequence[IdentifiedLetter], stored: Collection[LetterKey]
+) -> list[IdentifiedLetter]:
     """Return, under new ids, the events whose id was taken by another queue's dead letter of the same event."""
     events = [(name, message) for name, message in batch if not message.line and (message.vpd, name) not in stored]
     if not events:
         return []
     params = {"vpd": [message.vpd for _, message in events], "id": [name for name, _ in events]}
     queues = {(row.vpd, row.id): row.queue for row in await connection.execute(_QUEUES, params)}
-    return [(derived_id(name, message.queue), message) for name, message in events if queues[message.vpd, name] != message.queue]
+    return [
+        (derived_id(name, message.queue), message)
+        for name, message in events
+        if queues[message.vpd, name] != message.queue
+    ]
 
 
 def _to_row(name: str, letter: Message, hashes: SearchHashes) -> dict[str, Any]:

@@ -11,9 +11,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
 from services.console.domain import STATES, DeadLetterError
-from services.console.search_hashes import hash_staff_number
 from services.console.schema import LETTERS, STAFF
-from shared.choices import DeadLetterState
+from services.console.search_hashes import hash_staff_number
+from shared.contracts.choices import DeadLetterState
 
 DEFAULT_PAGE_SIZE: Final = 100
 MAX_PAGE_SIZE: Final = 1_000
@@ -69,7 +69,13 @@ async def hash_search(connection: AsyncConnection, vpd: str, search: Search) -> 
 
 
 async def list_page(
-    connection: AsyncConnection, vpd: str, search: Search, now: datetime, *, after: str = "", limit: int = DEFAULT_PAGE_SIZE
+    connection: AsyncConnection,
+    vpd: str,
+    search: Search,
+    now: datetime,
+    *,
+    after: str = "",
+    limit: int = DEFAULT_PAGE_SIZE,
 ) -> Sequence[store.AnyRow]:
     """Return the next page after the id ``after``. Raises DeadLetterError if that id does not exist."""
     last = await store.find_letter(connection, vpd, after) if after else None
@@ -131,7 +137,11 @@ def _remaining_filters(search: Search, partitions: Sequence[tuple[str, str]]) ->
 
 
 def _merge_partitions(
-    vpd: str, matching: Select[Any], partitions: Sequence[tuple[str, str]], sort_columns: Sequence[Column[Any]], limit: int
+    vpd: str,
+    matching: Select[Any],
+    partitions: Sequence[tuple[str, str]],
+    sort_columns: Sequence[Column[Any]],
+    limit: int,
 ) -> Select[Any]:
     """Return the matches, reading up to ``limit`` from each partition."""
     states, causes = (cast(literal(list(values), ARRAY(Text)), ARRAY(Text)) for values in zip(*partitions, strict=True))

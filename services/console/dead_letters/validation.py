@@ -12,21 +12,25 @@ from functools import lru_cache
 
 import msgspec
 
-from shared import events, outcomes
-from shared.bundles import bundle
+from shared import events
 from shared.codes import Code, LmsCode, MessageCode
 from shared.config import BridgeConfig
+from shared.contracts import outcomes
 from shared.esr.faults import RecordCode
 from shared.esr.profile import Profile, load_profile
-from shared.lms.files.subjects import SUBJECTS, Subject
+from shared.formats.parsing.cell_errors import CELL_ERROR
 from shared.lms.files.field_error import MAX_FIELD_LENGTH
+from shared.lms.files.subjects import SUBJECTS, Subject
 from shared.messaging.message import Message
-from shared.saved.cell_errors import CELL_ERROR
+from shared.platform.bundles import bundle
 
 _SUBJECTS = {subject.record: subject for subject in SUBJECTS.values()}
 _CODES: Mapping[str, Code] = {str(code): code for kind in (RecordCode, LmsCode, MessageCode) for code in kind}
 _EVENTS = frozenset(events.NAMES.values())
-_INTERNAL_DECODERS: Mapping[str, Callable[[bytes], object]] = {".outcomes": outcomes.decode_outcomes, bundle.BUNDLE_SUFFIX: bundle.decode_bundle}
+_INTERNAL_DECODERS: Mapping[str, Callable[[bytes], object]] = {
+    ".outcomes": outcomes.decode_outcomes,
+    bundle.BUNDLE_SUFFIX: bundle.decode_bundle,
+}
 """Decoders of internal messages other than events, by the suffix of their type."""
 
 
@@ -122,7 +126,9 @@ def _check_lms_row(subject: Subject, fields: Mapping[str, str]) -> list[RecordFi
         for name in fields
         if name not in subject.fields
     ][:1]
-    findings += [RecordFinding(LmsCode.L101, name, f"{name} is mandatory") for name in subject.mandatory if not fields.get(name)]
+    findings += [
+        RecordFinding(LmsCode.L101, name, f"{name} is mandatory") for name in subject.mandatory if not fields.get(name)
+    ]
     for name, value in fields.items():
         if name in subject.times and not _is_timestamp(value):
             findings.append(RecordFinding(LmsCode.L103, name, f"{name} is not a valid date or time"))

@@ -10,12 +10,12 @@ from sqlalchemy import select, text, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
+from services.console.dead_letters.forecast import Forecast, LetterFacts, forecast_discard, forecast_replay
+from services.console.dead_letters.search import Search, get_sort_columns, list_matching
 from services.console.dead_letters.validation import RecordValidator
-from services.console.dead_letters.forecast import Forecast, LetterFacts, forecast_replay, forecast_discard
-from services.console.dead_letters.search import Search, list_matching, get_sort_columns
 from services.console.schema import LETTERS, LINE_FATES
 from shared.accounting import Block, Fate, block_of
-from shared.clock import Clock
+from shared.common.clock import Clock
 from shared.db.conditions import one_of
 
 CHUNK_SIZE: Final = 1_000
@@ -46,7 +46,9 @@ class PlanCollector:
     async def add_chunk(self, connection: AsyncConnection, row: store.AnyRow) -> CollectionProgress:
         """Add the next chunk of dead letters to a plan, each with its forecast."""
         search = None if row.selection == NO_SEARCH else msgspec.convert(row.selection, Search)
-        letters = await (self._load_by_ids(connection, row) if search is None else self._load_by_search(connection, row, search))
+        letters = await (
+            self._load_by_ids(connection, row) if search is None else self._load_by_search(connection, row, search)
+        )
         counts = Counter(row.expected)
         if letters:
             forecasts = await self._forecast_letters(connection, row, letters)
@@ -63,7 +65,9 @@ class PlanCollector:
         rows: Sequence[store.AnyRow] = (await connection.execute(statement.order_by(*get_sort_columns(Search())))).all()
         return rows
 
-    async def _load_by_search(self, connection: AsyncConnection, row: store.AnyRow, search: Search) -> Sequence[store.AnyRow]:
+    async def _load_by_search(
+        self, connection: AsyncConnection, row: store.AnyRow, search: Search
+    ) -> Sequence[store.AnyRow]:
         """Return the next matches, excluding dead letters that arrived after the plan was created."""
         conditions = [LETTERS.c.first_at <= row.created_at]
         if row.ids:
@@ -75,7 +79,9 @@ class PlanCollector:
         self, connection: AsyncConnection, row: store.AnyRow, letters: Sequence[store.AnyRow]
     ) -> dict[str, Forecast]:
         outcomes = await _load_outcomes(connection, row.vpd, letters)
-        newest = await _find_newest_applied(connection, row.vpd, sorted({letter.subject for letter in letters if letter.subject}))
+        newest = await _find_newest_applied(
+            connection, row.vpd, sorted({letter.subject for letter in letters if letter.subject})
+        )
         predict = forecast_replay if row.kind == "replay" else forecast_discard
         return {
             letter.id: predict(
@@ -114,10 +120,14 @@ async def _insert_items(
     )
 
 
-async def _load_outcomes(connection: AsyncConnection, vpd: str, letters: Sequence[store.AnyRow]) -> dict[tuple[str, int], Fate]:
+async def _load_outcomes(
+    connection: AsyncConnection, vpd: str, letters: Sequence[store.AnyRow]
+) -> dict[tuple[str, int], Fate]:
     """Return the outcomes received so far for these dead letters' lines."""
     keys = sorted({(letter.file, block_of(letter.line)) for letter in letters if letter.line})
-    statement = select(LINE_FATES).where(LINE_FATES.c.vpd == vpd, tuple_(LINE_FATES.c.file, LINE_FATES.c.block).in_(keys))
+    statement = select(LINE_FATES).where(
+        LINE_FATES.c.vpd == vpd, tuple_(LINE_FATES.c.file, LINE_FATES.c.block).in_(keys)
+    )
     rows = (await connection.execute(statement)).all() if keys else []
     blocks = {(row.file, row.block): Block(row.block, bytearray(row.cells)) for row in rows}
     return {
@@ -127,7 +137,9 @@ async def _load_outcomes(connection: AsyncConnection, vpd: str, letters: Sequenc
     }
 
 
-async def _find_newest_applied(connection: AsyncConnection, vpd: str, subjects: Sequence[str]) -> dict[str, tuple[int, int]]:
+async def _find_newest_applied(
+    connection: AsyncConnection, vpd: str, subjects: Sequence[str]
+) -> dict[str, tuple[int, int]]:
     """Return the newest version of each record that failed and was later applied."""
     if not subjects:
         return {}

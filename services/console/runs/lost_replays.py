@@ -51,7 +51,9 @@ class LostReplayResender:
             return 0
         self._polled_at = time.monotonic()
         by_trust = await self._find()
-        if not by_trust or any([await self._broker.depth(queue.name) for queue in QUEUES]):  # consumers are slow or down
+        if not by_trust or any(
+            [await self._broker.depth(queue.name) for queue in QUEUES]
+        ):  # consumers are slow or down
             return 0
         return sum([await self._send(vpd, letters) for vpd, letters in by_trust.items()])
 
@@ -70,7 +72,12 @@ class LostReplayResender:
             lost = [row for row in rows if row.state == "replayed" and row.sent_at <= now - OUTCOME_TIMEOUT]
             uow.messages += [build_replay_message(row) for row in lost]
             await store.update_letters(uow.connection, vpd, [row.id for row in lost], replayed_values(now))
-            await audit.record_actions(uow.connection, vpd, now, [(row.id, DeadLetterAction("console", "replay", AUDIT_REASON)) for row in lost])
+            await audit.record_actions(
+                uow.connection,
+                vpd,
+                now,
+                [(row.id, DeadLetterAction("console", "replay", AUDIT_REASON)) for row in lost],
+            )
         log.warning("replayed records were lost and are sent again", vpd=vpd, count=len(lost))
         return len(lost)
 

@@ -7,7 +7,7 @@ from sqlalchemy import select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
-from services.console.domain import DeadLetterError, BulkOperation
+from services.console.domain import BulkOperation, DeadLetterError
 from services.console.schema import ITEMS, OPERATIONS
 from shared.db.conditions import one_of
 from shared.db.unit_of_work import UnitOfWork
@@ -16,7 +16,9 @@ FIRST_COUNT_LIMIT: Final = 20_000
 """The count of a state stops here, unless another state reaches the limit too."""
 
 
-async def list_operations(connection: AsyncConnection, vpd: str, *, before: int = 0, limit: int = 50) -> list[dict[str, Any]]:
+async def list_operations(
+    connection: AsyncConnection, vpd: str, *, before: int = 0, limit: int = 50
+) -> list[dict[str, Any]]:
     """Return a trust's plans and runs, newest first; with ``before``, only those older than that one."""
     statement = select(OPERATIONS).where(OPERATIONS.c.vpd == vpd).order_by(OPERATIONS.c.id.desc()).limit(limit)
     if before:
@@ -113,7 +115,9 @@ def match_positions(vpd: str, number: int, positions: Sequence[int]) -> Any:  # 
 
     The range is included too, because the database might otherwise read all the operation's items.
     """
-    return match_items(vpd, number) & ITEMS.c.place.between(positions[0], positions[-1]) & one_of(ITEMS.c.place, positions)
+    return (
+        match_items(vpd, number) & ITEMS.c.place.between(positions[0], positions[-1]) & one_of(ITEMS.c.place, positions)
+    )
 
 
 _COUNTS: Final = text(

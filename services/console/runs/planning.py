@@ -12,8 +12,8 @@ from sqlalchemy import insert, select, update
 
 from services.console import audit, store
 from services.console.audit import DeadLetterAction
-from services.console.dead_letters.validation import RecordValidator
 from services.console.dead_letters.search import Selection, hash_search
+from services.console.dead_letters.validation import RecordValidator
 from services.console.domain import (
     DeadLetterError,
     OperationKind,
@@ -26,8 +26,16 @@ from services.console.domain import (
     needs_approval,
 )
 from services.console.limits import DeadLetterLimits
-from services.console.runs.collecting import NO_SEARCH, CHUNK_SIZE, PlanCollector
-from services.console.runs.operations import count_items, match_positions, match_items, lock_operation, build_update, to_domain, get_operation
+from services.console.runs.collecting import CHUNK_SIZE, NO_SEARCH, PlanCollector
+from services.console.runs.operations import (
+    build_update,
+    count_items,
+    get_operation,
+    lock_operation,
+    match_items,
+    match_positions,
+    to_domain,
+)
 from services.console.schema import ITEMS, OPERATIONS
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 
@@ -45,7 +53,9 @@ class RunOptions:
 class BulkPlanner:
     """Creates plans and applies operators' decisions on them."""
 
-    def __init__(self, work: UnitOfWorkFactory, schemas: RecordValidator | None = None, limits: DeadLetterLimits | None = None) -> None:
+    def __init__(
+        self, work: UnitOfWorkFactory, schemas: RecordValidator | None = None, limits: DeadLetterLimits | None = None
+    ) -> None:
         self._work = work
         self._collector = PlanCollector(work.clock, schemas or RecordValidator())
         self.limits = limits or DeadLetterLimits()
@@ -183,7 +193,9 @@ class BulkPlanner:
             opened = [letter_id for letter_id in letters if rows[letter_id].state == "discarded"]
             await store.update_letters(uow.connection, vpd, opened, {"state": "open", "closed_at": None})
             entry = DeadLetterAction(who, "undo", why, number, (), {"state": "discarded"}, {"state": "open"})
-            await audit.record_actions(uow.connection, vpd, self._work.clock.now(), [(letter_id, entry) for letter_id in opened])
+            await audit.record_actions(
+                uow.connection, vpd, self._work.clock.now(), [(letter_id, entry) for letter_id in opened]
+            )
             if items:
                 statement = update(ITEMS).where(match_positions(vpd, number, [item.place for item in items]))
                 await uow.connection.execute(statement.values(state="undone", at=self._work.clock.now()))

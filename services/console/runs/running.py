@@ -19,7 +19,7 @@ from services.console import audit, store
 from services.console.audit import DeadLetterAction
 from services.console.dead_letters.actions import build_replay_message, replayed_values
 from services.console.domain import next_stage, should_halt
-from services.console.runs.operations import match_positions, match_items, build_update
+from services.console.runs.operations import build_update, match_items, match_positions
 from services.console.runs.planning import BulkPlanner
 from services.console.schema import ITEMS, LETTERS, OPERATIONS
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
@@ -135,7 +135,9 @@ class BulkRunner:
         )
 
     async def _halt(self, uow: UnitOfWork, row: store.AnyRow, progress: RunCounts) -> None:
-        reason = f"{progress.failed - row.forgiven} of {progress.finished - row.forgiven} failed again in the {row.stage}"
+        reason = (
+            f"{progress.failed - row.forgiven} of {progress.finished - row.forgiven} failed again in the {row.stage}"
+        )
         await self._change_state(uow, row, "halt", reason, state="halted", reason=reason)
         log.warning("replay halted by itself", vpd=row.vpd, count=progress.failed)
 
@@ -165,7 +167,9 @@ class BulkRunner:
             )
             entries.append((letter.id, DeadLetterAction(row.starter, "replay", row.why, row.id, (), before, after)))
             sent_positions.append(item.place)
-        await store.update_letters(uow.connection, row.vpd, [letter_id for letter_id, _ in entries], replayed_values(self._work.clock.now()))
+        await store.update_letters(
+            uow.connection, row.vpd, [letter_id for letter_id, _ in entries], replayed_values(self._work.clock.now())
+        )
         await self._mark_items(uow, row, sent_positions, "sent", now)
         for code, positions in skipped.items():
             await self._mark_items(uow, row, positions, "skipped", now, code)

@@ -14,30 +14,32 @@ from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
 from services.console.web.access.oidc import IdentityProvider
+from services.console.web.context import WEB_DIR, ConsoleContext, Page, PageRequest, endpoint, error_page
 from services.console.web.headers import SecurityHeaders
-from services.console.web.pages import audit
-from services.console.web.pages import duplicates
-from services.console.web.pages import files
-from services.console.web.pages import full_file
-from services.console.web.pages import guards
-from services.console.web.pages import upload
-from services.console.web.pages import dead_letter_pages
-from services.console.web.pages import lms
-from services.console.web.pages import matches
-from services.console.web.pages import person
-from services.console.web.pages import resync
-from services.console.web.pages import runs
-from services.console.web.pages import settings
-from services.console.web.pages import sign_in
+from services.console.web.pages import (
+    audit,
+    dead_letter_pages,
+    duplicates,
+    files,
+    full_file,
+    guards,
+    lms,
+    matches,
+    person,
+    resync,
+    runs,
+    settings,
+    sign_in,
+    upload,
+)
 from services.console.web.pages.completions import overview as completions
 from services.console.web.pages.compliance import board as compliance
 from services.console.web.pages.mappings import versions as mappings
 from services.console.web.pages.overview import acknowledge, tonight
-from services.console.web.context import WEB_DIR, Page, ConsoleContext, PageRequest, endpoint, error_page
+from shared.common.transient_errors import get_error_code, get_sqlstate, is_transient
 from shared.config import BridgeConfig
 from shared.errors import ConfigurationError, TransientError
-from shared.saved.secrets import read_secret
-from shared.transient_errors import get_error_code, is_transient, get_sqlstate
+from shared.formats.parsing.secrets import read_secret
 
 log = structlog.get_logger(__name__)
 
@@ -138,7 +140,10 @@ def _exception_handlers(site: ConsoleContext) -> dict[int | type[Exception], Cal
 
     def handle_http_error(request: Request, error: Exception) -> Response:
         status = error.status_code if isinstance(error, HTTPException) else 500
-        messages = {404: "Check the address, or begin at the first page.", 405: "A page cannot be asked for in this way."}
+        messages = {
+            404: "Check the address, or begin at the first page.",
+            405: "A page cannot be asked for in this way.",
+        }
         return render_error(request, status, messages.get(status, "This cannot be answered."))
 
     def handle_unavailable(request: Request, error: Exception) -> Response:

@@ -13,21 +13,20 @@ from starlette.requests import Request
 from starlette.responses import HTMLResponse, RedirectResponse, Response
 
 from services.console.attention import SettingsErrors, create_issue_check
-from services.console.needs.collection import AttentionReport, collect_issues
-from services.console.web import uploads
-from services.console.web import formatting
+from services.console.issues.collection import AttentionReport, collect_issues
+from services.console.web import formatting, uploads
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.oidc import IdentityProvider
 from services.console.web.access.rights import PAGES, Caller, OpenAccess, Right
 from services.console.web.access.sessions import Session, SessionStore, hash_secret
-from shared.clock import Clock
+from shared.common.clock import Clock
+from shared.common.credentials import SIGN_IN, use_credential
+from shared.common.request_context import use_request
 from shared.config import BridgeConfig, TrustConfig
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.formats.parsing.text import NotTextError
 from shared.network.service_client import ServiceClient
-from shared.saved.text import NotTextError
-from shared.service.credentials import SIGN_IN, use_credential
-from shared.service.request_context import use_request
 
 MAX_FORM_BYTES: Final = 64 * 1024
 MAX_FORM_FIELDS: Final = 1000
@@ -72,7 +71,9 @@ class ConsoleContext:
     async def fetch_issues(self, trusts: Sequence[TrustConfig]) -> AttentionReport:
         """Query every service for the issues that currently need attention at these trusts."""
         async with self.work.reading() as connection:
-            return await collect_issues(self.client, create_issue_check(self.faults), connection, trusts, self.clock.now())
+            return await collect_issues(
+                self.client, create_issue_check(self.faults), connection, trusts, self.clock.now()
+            )
 
     @property
     def secure(self) -> bool:
@@ -190,7 +191,9 @@ def endpoint(site: ConsoleContext, method: str, path: str, page: Page) -> Callab
     async def handle_request(request: Request) -> Response:
         # htmx polls automatically, which does not count as user activity.
         is_user_activity = "HX-Request" not in request.headers
-        session = await site.sessions.find(request.cookies.get(site.cookie_name("session"), ""), by_hand=is_user_activity)
+        session = await site.sessions.find(
+            request.cookies.get(site.cookie_name("session"), ""), by_hand=is_user_activity
+        )
         context = PageRequest(site, request, session)
         try:
             if session is None and required_right is not OpenAccess.PUBLIC:
@@ -238,7 +241,9 @@ async def _read_form(request: Request) -> tuple[dict[str, str], dict[str, upload
     if not with_file and content_type.partition(";")[0] != "application/x-www-form-urlencoded":
         raise PageError(415, "This is not a form of ours.")
     whole_file = request.url.path.endswith(("/hand-in", "/mappings/spreadsheet"))
-    max_bytes = uploads.MAX_FILE_FORM_BYTES if whole_file else uploads.MAX_TEXT_FORM_BYTES if with_file else MAX_FORM_BYTES
+    max_bytes = (
+        uploads.MAX_FILE_FORM_BYTES if whole_file else uploads.MAX_TEXT_FORM_BYTES if with_file else MAX_FORM_BYTES
+    )
     body = bytearray()
     async for chunk in request.stream():
         body += chunk
@@ -251,9 +256,7 @@ async def _read_form(request: Request) -> tuple[dict[str, str], dict[str, upload
         else:
             fields = dict(parse_qsl(body.decode("utf-8"), keep_blank_values=True, max_num_fields=MAX_FORM_FIELDS))
     except NotTextError:
-        message = (
-            "The file is neither text nor an Excel workbook (.xlsx). Save it as one of them, and choose it again."
-        )
+        message = "The file is neither text nor an Excel workbook (.xlsx). Save it as one of them, and choose it again."
         raise PageError(400, message) from None
     except ValueError:
         raise PageError(400, "The form cannot be read.") from None
@@ -278,4 +281,6 @@ def _check_csrf(context: PageRequest) -> None:
 def error_page(context: PageRequest, status: int, sentence: str) -> Response:
     """Render an error page."""
     title = {403: "You cannot do this", 404: "Page not found", 429: "Too many attempts", 503: "Sorry, there is a fault"}
-    return context.page("frame/error.html", status, title=title.get(status, HTTPStatus(status).phrase), sentence=sentence)
+    return context.page(
+        "frame/error.html", status, title=title.get(status, HTTPStatus(status).phrase), sentence=sentence
+    )

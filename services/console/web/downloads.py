@@ -5,7 +5,7 @@ from typing import Any, Literal
 
 from starlette.responses import Response
 
-from shared.spreadsheets import XLSX_MEDIA_TYPE, Sheet, write_csv, write_xlsx
+from shared.formats.spreadsheets import XLSX_MEDIA_TYPE, Sheet, write_csv, write_xlsx
 
 DownloadFormat = Literal["csv", "xlsx"]
 

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.json_types import Json
+from shared.common.json_types import Json
 
 RELEASE_LABELS: Final = {
     "F006": "Release it: whatever the missing file said is lost until ESR sends it again",

@@ -3,7 +3,7 @@
 from datetime import date
 from typing import Final
 
-from shared.saved.dates import parse_datetime
+from shared.formats.parsing.dates import parse_datetime
 
 DATE_FORMAT_MESSAGE: Final = "Write the day as 31/03/2026"
 

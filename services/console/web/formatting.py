@@ -6,13 +6,20 @@ from datetime import date, datetime
 from typing import Any, Final
 
 from shared.accounting import WORDS
-from shared.answers import descriptions as answer_words
-from shared.clock import LONDON
 from shared.codes import Code, CompletionCode, ConfirmationCode, LmsCode, MessageCode
+from shared.common.clock import LONDON
+from shared.common.credentials import VIA_CONSOLE
+from shared.contracts.confirmation_codes import descriptions as answer_words
 from shared.esr.faults import FileCode, RecordCode
-from shared.service.credentials import VIA_CONSOLE
 
-_CODE_TYPES: Final[tuple[type[Code], ...]] = (FileCode, RecordCode, LmsCode, MessageCode, ConfirmationCode, CompletionCode)
+_CODE_TYPES: Final[tuple[type[Code], ...]] = (
+    FileCode,
+    RecordCode,
+    LmsCode,
+    MessageCode,
+    ConfirmationCode,
+    CompletionCode,
+)
 _ACRONYMS: Final = frozenset({"esr", "lms", "url", "vpd"})
 _COMMAND: Final = re.compile(r" \(`esrbridge [^`]+`\)")
 """Matches a command in brackets, which pages omit because they have a button for it."""

@@ -11,11 +11,11 @@ from dataclasses import dataclass, field
 from datetime import date, datetime
 from typing import Final, Literal
 
-from services.console.needs.acknowledgements import Acknowledgement
+from services.console.issues.acknowledgements import Acknowledgement
 from services.console.web import formatting
-from shared.attention.issues import Issue, IssueKind
-from shared.clock import LONDON
-from shared.json_types import Json
+from shared.common.clock import LONDON
+from shared.common.json_types import Json
+from shared.contracts.issues import Issue, IssueKind
 
 State = Literal["act", "wait", "good"]
 
@@ -33,7 +33,13 @@ _ISSUE_KINDS_BY_SECTION: Final[Mapping[str, Sequence[IssueKind]]] = {
         IssueKind.FILE_LOST,
         IssueKind.FULL_FILE_NEEDED,
     ),
-    "sent": (IssueKind.COMPLETIONS, IssueKind.ANSWERS_OVERDUE, IssueKind.ANSWERS_ODD, IssueKind.MISSING_IN_ESR, IssueKind.COMPLETIONS_PARKED),
+    "sent": (
+        IssueKind.COMPLETIONS,
+        IssueKind.ANSWERS_OVERDUE,
+        IssueKind.ANSWERS_ODD,
+        IssueKind.MISSING_IN_ESR,
+        IssueKind.COMPLETIONS_PARKED,
+    ),
     "steps": (IssueKind.STEP_LATE,),
     "letters": (IssueKind.DEAD_LETTERS, IssueKind.REPLAYS),
     "mappings": (IssueKind.NOTHING_MAPPED, IssueKind.MAPPING_DRAFT),
@@ -97,7 +103,11 @@ class NightData:
     def of(self, key: str) -> list[Issue]:
         """Return a section's issues, except those that will resolve by themselves."""
         section_by_kind = {what: part for part, kinds in _ISSUE_KINDS_BY_SECTION.items() for what in kinds}
-        return [issue for issue in self.matters if section_by_kind.get(issue.what, "accounts") == key and not issue.is_transient(self.now)]
+        return [
+            issue
+            for issue in self.matters
+            if section_by_kind.get(issue.what, "accounts") == key and not issue.is_transient(self.now)
+        ]
 
 
 def summarise_night(data: NightData) -> list[SummarySection]:
@@ -154,7 +164,11 @@ def latest_files(files: Sequence[Json], today: date) -> list[Json]:
     """Return the files of the latest date up to today, plus any that are in progress or held."""
     days = [day for file in files if (day := date_in_file_name(file["name"])) and day <= today]
     newest = max(days, default=today)
-    return [file for file in files if date_in_file_name(file["name"]) == newest or file["status"] in RUNNING_STATUSES | {"held"}]
+    return [
+        file
+        for file in files
+        if date_in_file_name(file["name"]) == newest or file["status"] in RUNNING_STATUSES | {"held"}
+    ]
 
 
 def summarise_files(files: Sequence[Json], issues: Sequence[Issue], today: date) -> SummarySection:
@@ -163,7 +177,11 @@ def summarise_files(files: Sequence[Json], issues: Sequence[Issue], today: date)
     if not files:
         return SummarySection("files", title, "act", "No file has ever come for this trust.", page="files")
     tonight = latest_files(files, today)
-    running = [FileProgress(file["name"], _count_finished_lines(file), file["records"]) for file in tonight if file["status"] in RUNNING_STATUSES]
+    running = [
+        FileProgress(file["name"], _count_finished_lines(file), file["records"])
+        for file in tonight
+        if file["status"] in RUNNING_STATUSES
+    ]
     held = [file for file in tonight if file["status"] == "held"]
     notes = [f"{file['name']} is held ({file['code']})." for file in held]
     facts = [("Files of the newest day", len(tonight)), ("At work", len(running)), ("Held", len(held))]
@@ -181,7 +199,9 @@ def summarise_lines(files: Sequence[Json], today: date) -> SummarySection:
     title = "Every line accounted for"
     tonight = [file for file in latest_files(files, today) if file["accounted"]]
     if not tonight:
-        return SummarySection("accounted", title, "wait", "No file of the newest day has been applied yet.", page="files")
+        return SummarySection(
+            "accounted", title, "wait", "No file of the newest day has been applied yet.", page="files"
+        )
     groups: dict[str, int] = {}
     for file in tonight:
         for group, number in file["accounted"].items():
@@ -193,7 +213,9 @@ def summarise_lines(files: Sequence[Json], today: date) -> SummarySection:
     if all(file["adds_up"] for file in tonight):
         return SummarySection("accounted", title, "good", "The sum over all lines is right.", facts, "files")
     rest = records - settled
-    return SummarySection("accounted", title, "wait", f"{rest:,} lines have no result yet; work goes on.", facts, "files")
+    return SummarySection(
+        "accounted", title, "wait", f"{rest:,} lines have no result yet; work goes on.", facts, "files"
+    )
 
 
 def summarise_completions(nights: Sequence[Json], refused: Sequence[Json], issues: Sequence[Issue]) -> SummarySection:
@@ -219,7 +241,9 @@ def summarise_completions(nights: Sequence[Json], refused: Sequence[Json], issue
     last = date.fromisoformat(newest["day"])
     last_sent = f"The last file left on {last.day} {last:%B %Y}."
     if issues:
-        return SummarySection("sent", title, "act", f"{describe_issues(issues)} {last_sent}", facts, "completions", notes=notes)
+        return SummarySection(
+            "sent", title, "act", f"{describe_issues(issues)} {last_sent}", facts, "completions", notes=notes
+        )
     if newest["open"] or notes:
         sentence = "ESR has not answered everything yet." if newest["open"] else "ESR refused some; work goes on."
         return SummarySection("sent", title, "wait", f"{sentence} {last_sent}", facts, "completions", notes=notes)
@@ -236,7 +260,9 @@ def summarise_steps(issues: Sequence[Issue], silent: Sequence[str]) -> SummarySe
     return SummarySection("steps", title, "good", "Every step ran when it was due.")
 
 
-def summarise_dead_letters(by_code: Mapping[str, int], uncounted: frozenset[str], issues: Sequence[Issue]) -> SummarySection:
+def summarise_dead_letters(
+    by_code: Mapping[str, int], uncounted: frozenset[str], issues: Sequence[Issue]
+) -> SummarySection:
     """Summarise the open dead letters."""
     title = "Records that failed"
     number = sum(by_code.values())
@@ -272,12 +298,16 @@ def summarise_accounts(data: NightData, today: date) -> SummarySection:
 def summarise_settings(faults: Sequence[str], *, acknowledged: bool = False) -> SummarySection:
     """Summarise settings errors, which leave the previous settings active."""
     sentence = "What the files say of this trust cannot be used. It goes on with its former settings."
-    return SummarySection("settings", "Settings", "wait" if acknowledged else "act", sentence, page="settings", notes=faults)
+    return SummarySection(
+        "settings", "Settings", "wait" if acknowledged else "act", sentence, page="settings", notes=faults
+    )
 
 
 def describe_issues(issues: Sequence[Issue]) -> str:
     """Describe the issues, once per kind."""
-    return " ".join(f"{formatting.capitalise_first(what.meaning)}." for what in dict.fromkeys(issue.what for issue in issues))
+    return " ".join(
+        f"{formatting.capitalise_first(what.meaning)}." for what in dict.fromkeys(issue.what for issue in issues)
+    )
 
 
 def _part_if_needed(key: str, title: str, data: NightData, page: str) -> list[SummarySection]:

@@ -8,10 +8,10 @@ from services.console import store
 from services.console.audit_store import AuditStore
 from services.console.search_hashes import hash_staff_number
 from services.console.web.context import PageError, PageRequest
-from shared.audit import Outcome
 from shared.contracts.operation import AnyOperation, Audit, Operation
+from shared.messaging.audit import Outcome
 from shared.network.service_client import NotFoundError, RefusedError, ServiceError, ServiceUnavailableError
-from shared.service.auditing import create_audit_entry
+from shared.platform.service.auditing import create_audit_entry
 
 Fields = ParamSpec("Fields")
 Result = TypeVar("Result")
@@ -80,7 +80,9 @@ async def call_action(
     return result
 
 
-async def record_action(context: PageRequest, operation: AnyOperation, fields: Mapping[str, object], outcome: Outcome) -> None:
+async def record_action(
+    context: PageRequest, operation: AnyOperation, fields: Mapping[str, object], outcome: Outcome
+) -> None:
     """Add the console's own entry for an action that it passed on, under the signed-in user's name."""
     if operation.audit is not None:
         values = {**fields, **operation.path_parameters, "who": context.caller.who}

@@ -4,8 +4,8 @@ from sqlalchemy import BigInteger, Column, DateTime, Identity, Index, Integer, M
 from sqlalchemy.dialects.postgresql import JSONB
 from sqlalchemy.engine.default import DefaultExecutionContext
 
+from shared.common.request_context import get_display_name, get_request
 from shared.db import tables
-from shared.service.request_context import get_display_name, get_request
 
 
 def sessions(metadata: MetaData) -> Table:

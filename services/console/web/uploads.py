@@ -8,7 +8,7 @@ from typing import Final
 from starlette.datastructures import Headers
 from starlette.formparsers import MultiPartException, MultiPartParser
 
-from shared.saved.text import decode_text
+from shared.formats.parsing.text import decode_text
 
 MAX_TEXT_FORM_BYTES: Final = 1024 * 1024
 """Maximum bytes of a form whose file is read as text."""

@@ -6,15 +6,15 @@ from services.console.peers import create_peer_client
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.guard import api_guard, load_api_clients
 from services.console.web.access.sessions import SessionStore
-from services.console.web.app import create_pages_app, create_identity_provider
+from services.console.web.app import create_identity_provider, create_pages_app
 from services.console.web.context import ConsoleContext
-from shared.clock import Clock
+from shared.common.clock import Clock
 from shared.config import BridgeConfig
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient
-from shared.service.authentication import Guard
-from shared.service.component import Context
+from shared.platform.service.authentication import Guard
+from shared.platform.service.component import Context
 
 
 def build_api_guard(context: Context) -> Guard:
@@ -44,7 +44,12 @@ def build_pages(context: Context) -> ASGIApp:
 
 
 def build_demo_pages(
-    config: BridgeConfig, work: UnitOfWorkFactory, reader: TrustReader, clock: Clock, client: ServiceClient, accounts: DemoAccounts
+    config: BridgeConfig,
+    work: UnitOfWorkFactory,
+    reader: TrustReader,
+    clock: Clock,
+    client: ServiceClient,
+    accounts: DemoAccounts,
 ) -> ASGIApp:
     """Return the pages application for the demo, with local accounts."""
     sessions = SessionStore(work.engine, config.console.session)

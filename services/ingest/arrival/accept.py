@@ -9,14 +9,16 @@ from services.ingest import store
 from services.ingest.arrival.records import write_record
 from services.ingest.store import Arrival
 from shared import events
+from shared.common.atomic_files import write_atomically
 from shared.db.unit_of_work import UnitOfWork
-from shared.atomic_files import write_atomically
 
 ArchivePathResolver = Callable[[str, str], Path]
 """Maps a trust and a checksum to the archived file's path."""
 
 
-async def accept_file(uow: UnitOfWork, archive_path: ArchivePathResolver, arrival: Arrival, content: bytes, now: datetime) -> None:
+async def accept_file(
+    uow: UnitOfWork, archive_path: ArchivePathResolver, arrival: Arrival, content: bytes, now: datetime
+) -> None:
     """Record and archive a file. It is archived before the commit, so an accepted file is never lost.
 
     After a crash in between, the file is ingested from the archive. Concurrent uploads of the same file serialise on

@@ -19,10 +19,10 @@ from services.ingest.arrival.records import prune_records
 from services.ingest.schema import FILES
 from services.ingest.store import is_arrival
 from shared import events
+from shared.common.atomic_files import create_private_file
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import StorageUnavailableError
-from shared.atomic_files import create_private_file
 
 CHUNK_BYTES: Final = 1024 * 1024
 

@@ -29,7 +29,9 @@ log = structlog.get_logger(__name__)
 class ArchiveRecovery:
     """Ensures that the archive holds every file still to be read."""
 
-    def __init__(self, work: UnitOfWorkFactory, sources: Mapping[tuple[str, str], FileSource], files: Path, archive: Archive) -> None:
+    def __init__(
+        self, work: UnitOfWorkFactory, sources: Mapping[tuple[str, str], FileSource], files: Path, archive: Archive
+    ) -> None:
         self._work = work
         self._sources = sources
         self._files = files
@@ -89,7 +91,9 @@ class ArchiveRecovery:
             if not row.code:
                 values = {"code": FileCode.F019, "reason": FileCode.F019.meaning}
                 await connection.execute(update(FILES).where(is_arrival(row.vpd, row.name, row.sha256)).values(values))
-                log.warning("file is missing from the archive", vpd=row.vpd, file=_loggable_name(row), code=FileCode.F019)
+                log.warning(
+                    "file is missing from the archive", vpd=row.vpd, file=_loggable_name(row), code=FileCode.F019
+                )
 
 
 def _loggable_name(row: AnyRow) -> str:

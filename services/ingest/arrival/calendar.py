@@ -36,13 +36,19 @@ class CalendarAlarm:
     """Days of silence."""
 
 
-def find_alarms(calendar: FileCalendar, arrivals: Sequence[FeedArrival], since: datetime, now: datetime) -> list[CalendarAlarm]:
+def find_alarms(
+    calendar: FileCalendar, arrivals: Sequence[FeedArrival], since: datetime, now: datetime
+) -> list[CalendarAlarm]:
     """Return every alarm that applies at ``now``, new or not. Times are naive UK local times.
 
     ``since`` is when monitoring began; no file is expected before then.
     """
     last = max(arrivals, key=lambda arrival: (arrival.received, arrival.number), default=None)
-    return [*_early_alarms(calendar, arrivals), *_late_alarms(calendar, arrivals, since, now), *_silence_alarms(calendar, last, since, now)]
+    return [
+        *_early_alarms(calendar, arrivals),
+        *_late_alarms(calendar, arrivals, since, now),
+        *_silence_alarms(calendar, last, since, now),
+    ]
 
 
 def _early_alarms(calendar: FileCalendar, arrivals: Sequence[FeedArrival]) -> list[CalendarAlarm]:
@@ -54,7 +60,9 @@ def _early_alarms(calendar: FileCalendar, arrivals: Sequence[FeedArrival]) -> li
     ]
 
 
-def _late_alarms(calendar: FileCalendar, arrivals: Sequence[FeedArrival], since: datetime, now: datetime) -> list[CalendarAlarm]:
+def _late_alarms(
+    calendar: FileCalendar, arrivals: Sequence[FeedArrival], since: datetime, now: datetime
+) -> list[CalendarAlarm]:
     received_days = {arrival.day for arrival in arrivals}
     newest = max(arrivals, key=lambda arrival: arrival.number, default=None)
     alarms = []
@@ -68,9 +76,13 @@ def _late_alarms(calendar: FileCalendar, arrivals: Sequence[FeedArrival], since:
     return alarms
 
 
-def _silence_alarms(calendar: FileCalendar, last: FeedArrival | None, since: datetime, now: datetime) -> list[CalendarAlarm]:
+def _silence_alarms(
+    calendar: FileCalendar, last: FeedArrival | None, since: datetime, now: datetime
+) -> list[CalendarAlarm]:
     last_activity = max(last.received, since) if last else since
     days = (now - last_activity).days
     if days < calendar.silent_after_days:
         return []
-    return [CalendarAlarm("silent", last_activity.isoformat(), last.name if last else "", last.number if last else 0, days)]
+    return [
+        CalendarAlarm("silent", last_activity.isoformat(), last.name if last else "", last.number if last else 0, days)
+    ]

@@ -15,7 +15,7 @@ from services.ingest.arrival.calendar import LOOKBACK_DAYS, CalendarAlarm, FeedA
 from services.ingest.domain import FEED_STREAM, StreamFile
 from services.ingest.schema import ALARMS, FEEDS, FILES
 from shared import events
-from shared.clock import LONDON
+from shared.common.clock import LONDON
 from shared.config import WEEKDAYS, TrustConfig
 from shared.db.conditions import one_of
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
@@ -26,7 +26,9 @@ log = structlog.get_logger(__name__)
 class CalendarMonitor:
     """Compares each trust's received files with its calendar."""
 
-    def __init__(self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], ingested_count: Callable[[], int]) -> None:
+    def __init__(
+        self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], ingested_count: Callable[[], int]
+    ) -> None:
         self._work = work
         self._calendars: Mapping[str, TrustConfig] = {trust.vpd: trust for trust in trusts}
         self._ingested_count = ingested_count
@@ -99,7 +101,9 @@ async def _watched_since(connection: AsyncConnection, vpds: Sequence[str], now: 
     return dict.fromkeys(new, now) | since
 
 
-async def _recent_arrivals(connection: AsyncConnection, vpds: Sequence[str], now: datetime) -> dict[str, list[FeedArrival]]:
+async def _recent_arrivals(
+    connection: AsyncConnection, vpds: Sequence[str], now: datetime
+) -> dict[str, list[FeedArrival]]:
     """Return each trust's recent feed files, and its last one however old."""
     after = now.replace(tzinfo=LONDON) - timedelta(days=LOOKBACK_DAYS + 1)
     by_trust: dict[str, list[FeedArrival]] = {vpd: [] for vpd in vpds}
@@ -110,7 +114,9 @@ async def _recent_arrivals(connection: AsyncConnection, vpds: Sequence[str], now
     return by_trust
 
 
-async def _filter_new(connection: AsyncConnection, candidates: Sequence[tuple[str, CalendarAlarm]]) -> list[tuple[str, CalendarAlarm]]:
+async def _filter_new(
+    connection: AsyncConnection, candidates: Sequence[tuple[str, CalendarAlarm]]
+) -> list[tuple[str, CalendarAlarm]]:
     """Leave out alarms that were raised before."""
     columns = {
         "vpd": [vpd for vpd, _ in candidates],

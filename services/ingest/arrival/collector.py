@@ -13,16 +13,16 @@ from typing import Final
 import structlog
 
 from services.ingest.arrival import collector_store
+from shared.common.config_types.connections import Connection
 from shared.config import BridgeConfig
 from shared.config.remote_connections import list_remote_connections
-from shared.config_types.connections import Connection
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import TransportFolderError, TransportUnavailableError
-from shared.transport.local import AtomicDownload, clear_unfinished
-from shared.transport.names import create_name_filter
-from shared.transport.port import Entry, Session
-from shared.transport.remote import LazyRemote
-from shared.transport.poller import PollResult, PollTarget, PollSettings, ConnectionPoller
+from shared.network.transport.local import AtomicDownload, clear_unfinished
+from shared.network.transport.names import create_name_filter
+from shared.network.transport.poller import ConnectionPoller, PollResult, PollSettings, PollTarget
+from shared.network.transport.port import Entry, Session
+from shared.network.transport.remote import LazyRemote
 
 JOB: Final = "collect"
 

@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from services.ingest.schema import COLLECTED
 from shared.db import locks
-from shared.transport.port import Entry
+from shared.network.transport.port import Entry
 
 
 @asynccontextmanager
@@ -36,7 +36,9 @@ async def filter_new(connection: AsyncConnection, vpd: str, folder: str, listed:
     return {Entry(row.name, row.size, row.mtime_ns) for row in rows}
 
 
-async def record_fetched(connection: AsyncConnection, vpd: str, folder: str, entry: Entry, sha256: str, now: datetime) -> None:
+async def record_fetched(
+    connection: AsyncConnection, vpd: str, folder: str, entry: Entry, sha256: str, now: datetime
+) -> None:
     """Record that a file was fetched completely into the local folder."""
     row = insert(COLLECTED).values(
         vpd=vpd,

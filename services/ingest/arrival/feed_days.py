@@ -5,9 +5,9 @@ from dataclasses import dataclass, field
 from datetime import date, datetime, time, timedelta
 from typing import Final
 
-from shared.attention.issues import IssueKind
-from shared.clock import LONDON
+from shared.common.clock import LONDON
 from shared.config import WEEKDAYS, FileCalendar
+from shared.contracts.issues import IssueKind
 
 NIGHT_ENDS: Final = time(12)
 

@@ -15,13 +15,13 @@ from services.ingest.domain import FEED_STREAM
 from services.ingest.schema import FEEDS, FILES
 from services.ingest.store import outcome_counts
 from shared.accounting import Fate
-from shared.clock import LONDON
+from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.contracts import ingest as contract
 from shared.db.conditions import one_of
 from shared.esr.specification.layout import SEQUENCE_SPAN
-from shared.service.component import Context
-from shared.service.routing import Vpd, handle
+from shared.platform.service.component import Context
+from shared.platform.service.routing import Vpd, handle
 
 _IN_PROGRESS: Final = frozenset({"received", "checked", "ready", "splitting", "split"})
 
@@ -60,7 +60,9 @@ async def list_feed_days(
     for row in await connection.execute(
         select(*columns).where(one_of(FILES.c.vpd, vpds), FILES.c.stream == FEED_STREAM, recent)
     ):
-        file = FeedFile(row.received_at, row.completed_at, row.status in _IN_PROGRESS, outcome_counts(row)[Fate.DEAD_LETTERED])
+        file = FeedFile(
+            row.received_at, row.completed_at, row.status in _IN_PROGRESS, outcome_counts(row)[Fate.DEAD_LETTERED]
+        )
         files[row.vpd, row.number // SEQUENCE_SPAN].append(file)
     feeds = await connection.execute(select(FEEDS).where(one_of(FEEDS.c.vpd, vpds)))
     watched_since = {row.vpd: row.watched_since.replace(tzinfo=LONDON) for row in feeds}

@@ -18,9 +18,9 @@ from services.ingest.store import Arrival
 from shared import events
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.esr.faults import FileCode
-from shared.saved.names import is_ignored_name
-from shared.transport.local import translate_storage_errors
-from shared.transport.port import Entry
+from shared.formats.parsing.names import is_ignored_name
+from shared.network.transport.local import translate_storage_errors
+from shared.network.transport.port import Entry
 
 INBOX_FOLDERS: Final = {"esr": "from-esr", "lms": "from-lms", "trust": "from-trust"}
 

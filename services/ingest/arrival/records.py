@@ -11,7 +11,7 @@ from typing import Final
 import msgspec
 
 from services.ingest.store import Arrival
-from shared.atomic_files import write_atomically
+from shared.common.atomic_files import write_atomically
 
 FOLDER: Final = "arrivals"
 

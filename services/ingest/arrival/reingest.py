@@ -22,7 +22,7 @@ from services.ingest.arrival import records
 from services.ingest.arrival.archive import Archive
 from services.ingest.arrival.inbox_scanner import INBOX_FOLDERS
 from services.ingest.arrival.records import ArrivalRecord
-from services.ingest.lms.batch import to_csv_bytes, file_name
+from services.ingest.lms.batch import file_name, to_csv_bytes
 from services.ingest.non_staff.batch import COLUMNS
 from services.ingest.schema import FILES
 from services.ingest.store import Arrival

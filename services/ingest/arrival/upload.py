@@ -13,8 +13,8 @@ from services.ingest.source import FileSource
 from services.ingest.store import Arrival
 from shared.contracts import ingest as contract
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.saved.names import is_ignored_name
-from shared.service.routing import Vpd, handle
+from shared.formats.parsing.names import is_ignored_name
+from shared.platform.service.routing import Vpd, handle
 
 MAX_UPLOAD_BYTES: Final = 16 * 1024 * 1024
 """Larger files must be put in their inbound folder."""
@@ -25,7 +25,10 @@ _BODY: Final[dict[str, Any]] = {
 
 
 def add_upload_route(
-    router: APIRouter, sources: Mapping[tuple[str, str], FileSource], work: UnitOfWorkFactory, archive_path: ArchivePathResolver
+    router: APIRouter,
+    sources: Mapping[tuple[str, str], FileSource],
+    work: UnitOfWorkFactory,
+    archive_path: ArchivePathResolver,
 ) -> None:
     """Add the upload route. ``sources`` is keyed by trust and origin."""
 
@@ -42,7 +45,9 @@ def add_upload_route(
         async for chunk in request.stream():
             content += chunk
             if len(content) > MAX_UPLOAD_BYTES:
-                raise HTTPException(413, f"a file may have {MAX_UPLOAD_BYTES} bytes at most; put larger ones into their folder")
+                raise HTTPException(
+                    413, f"a file may have {MAX_UPLOAD_BYTES} bytes at most; put larger ones into their folder"
+                )
         digest = sha256(content).hexdigest()
         candidate = Arrival(vpd, source.canonical_name(name), digest, origin, len(content), mtime_ns=time.time_ns())
         async with work.unit() as uow:

@@ -36,7 +36,9 @@ async def assign_name(connection: AsyncConnection, arrival: Arrival) -> Arrival:
         return arrival
     if known and known[0].name == versions[0].name and known[0].code != FileCode.F014:  # as earlier releases refused
         return _with_name(arrival, known[0].name)
-    return _with_name(arrival, await _next_free_name(connection, arrival, len({version.name for version in versions}) + 1))
+    return _with_name(
+        arrival, await _next_free_name(connection, arrival, len({version.name for version in versions}) + 1)
+    )
 
 
 def _with_name(arrival: Arrival, name: str) -> Arrival:

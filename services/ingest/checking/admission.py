@@ -9,15 +9,23 @@ import structlog
 
 from services.ingest import store
 from services.ingest.checking import roster
-from services.ingest.domain import FEED_STREAM, WAITING_STATUSES, StreamFile, AdmissionPolicy, AdmissionDecision, is_repeat_full_file, decide_admissions
+from services.ingest.domain import (
+    FEED_STREAM,
+    WAITING_STATUSES,
+    AdmissionDecision,
+    AdmissionPolicy,
+    StreamFile,
+    decide_admissions,
+    is_repeat_full_file,
+)
 from services.ingest.source import FileCheckResult, FileSource
 from shared import events
+from shared.common.transient_errors import is_transient
 from shared.config import FileCalendar
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import StorageUnavailableError
 from shared.esr.faults import Fault, FileCode
 from shared.esr.profile import Profile
-from shared.transient_errors import is_transient
 
 log = structlog.get_logger(__name__)
 
@@ -95,7 +103,9 @@ class AdmissionController:
                 if checked.faults:
                     _publish_quarantined(uow, row, checked)
                 elif checked.stream == FEED_STREAM:
-                    people = self._sources[row.vpd, row.origin].read_people(self._archive_path(row.vpd, row.sha256), row.name)
+                    people = self._sources[row.vpd, row.origin].read_people(
+                        self._archive_path(row.vpd, row.sha256), row.name
+                    )
                     await roster.record_mentions(uow.connection, row.vpd, row.sha256, people)
 
     async def _admit_waiting(self) -> tuple[int, Exception | None]:

@@ -20,7 +20,9 @@ from shared.db.bulk import build_bulk_insert
 CHUNK_SIZE: Final = 5_000
 
 
-async def record_mentions(connection: AsyncConnection, vpd: str, sha256: str, mentions: Iterable[PersonMention]) -> None:
+async def record_mentions(
+    connection: AsyncConnection, vpd: str, sha256: str, mentions: Iterable[PersonMention]
+) -> None:
     """Record the people in a feed file. A person's last mention wins."""
     await delete_mentions(connection, vpd, sha256)
     remaining = iter(mentions)
@@ -28,7 +30,8 @@ async def record_mentions(connection: AsyncConnection, vpd: str, sha256: str, me
         last = {mention.person_id: mention.deleted for mention in chunk}
         people = sorted(last)
         await connection.execute(
-            _UPSERT_MENTIONS, {"vpd": vpd, "sha256": sha256, "person_id": people, "gone": [last[person_id] for person_id in people]}
+            _UPSERT_MENTIONS,
+            {"vpd": vpd, "sha256": sha256, "person_id": people, "gone": [last[person_id] for person_id in people]},
         )
 
 
@@ -67,7 +70,9 @@ async def list_absent(connection: AsyncConnection, vpd: str) -> list[dict[str, s
     ]
 
 
-_UPSERT_MENTIONS: Final = build_bulk_insert(MENTIONS, ("person_id", "gone"), scalars=("vpd", "sha256"), on_conflict="update")
+_UPSERT_MENTIONS: Final = build_bulk_insert(
+    MENTIONS, ("person_id", "gone"), scalars=("vpd", "sha256"), on_conflict="update"
+)
 
 # Mentions are short-lived, so the planner may think the table is empty or small. These statements force a lookup by the
 # full key.

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from services.ingest.esr.people import read_person_mentions
-from services.ingest.source import FileCheckResult, SourceLine, PersonMention, FileOffset
+from services.ingest.source import FileCheckResult, FileOffset, PersonMention, SourceLine
 from shared.accounting import Fate
 from shared.errors import FileRefusedError
 from shared.esr.profile import Profile

@@ -16,18 +16,18 @@ from services.ingest.lms.batch import MAX_BATCH_RECORDS, Batch, BatchFault, Batc
 from services.ingest.lms.versions import resolve_version
 from services.ingest.schema import ACTIONS, FILES
 from services.ingest.store import Arrival
-from services.ingest.towards_esr import store as answers_store
+from services.ingest.to_esr import store as answers_store
 from shared.accounting import Fate, LineFate
+from shared.common.credentials import get_credential
+from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.contracts import ingest as contract
 from shared.db.engine import TrustReader
 from shared.db.ledger import OutcomeLedger
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.json_types import Json
-from shared.lms.files import FIELDS, MANDATORY, WITHDRAWN, non_staff_profile, native_profile, read_completions
-from shared.service.component import Context
-from shared.service.credentials import get_credential
-from shared.service.routing import Vpd, handle
+from shared.lms.files import FIELDS, MANDATORY, WITHDRAWN, native_profile, non_staff_profile, read_completions
+from shared.platform.service.component import Context
+from shared.platform.service.routing import Vpd, handle
 
 MAX_BODY_BYTES: Final = 10 * 1024 * 1024
 """The size limit of a request body."""
@@ -75,7 +75,9 @@ def add_completion_routes(router: APIRouter, context: Context, archive_path: Arc
     _add_receipts(router, context.reader, context.work.ledger, archive_path)
 
 
-def _add_batch_route(router: APIRouter, config: BridgeConfig, work: UnitOfWorkFactory, archive_path: ArchivePathResolver) -> None:
+def _add_batch_route(
+    router: APIRouter, config: BridgeConfig, work: UnitOfWorkFactory, archive_path: ArchivePathResolver
+) -> None:
     @handle(router, contract.SEND_COMPLETIONS, raw_body=True, openapi_extra=_BODY, responses=BATCH_ERRORS)
     async def accept_completions(vpd: Vpd, request: Request, response: Response) -> Json | Response:
         """Accept a batch of completions, all or none. Sending it again returns the same receipt and changes nothing."""
@@ -89,7 +91,12 @@ def _add_batch_route(router: APIRouter, config: BridgeConfig, work: UnitOfWorkFa
 
 
 async def respond_to_batch(
-    work: UnitOfWorkFactory, archive_path: ArchivePathResolver, vpd: str, origin: str, batch: Batch | list[BatchFault], response: Response
+    work: UnitOfWorkFactory,
+    archive_path: ArchivePathResolver,
+    vpd: str,
+    origin: str,
+    batch: Batch | list[BatchFault],
+    response: Response,
 ) -> Json | Response:
     """Store a valid batch and return its receipt, or return its validation errors."""
     if not isinstance(batch, Batch):
@@ -112,7 +119,9 @@ async def read_body(request: Request) -> bytes:
     return bytes(body)
 
 
-async def _store_batch(work: UnitOfWorkFactory, archive_path: ArchivePathResolver, vpd: str, origin: str, batch: Batch) -> Batch:
+async def _store_batch(
+    work: UnitOfWorkFactory, archive_path: ArchivePathResolver, vpd: str, origin: str, batch: Batch
+) -> Batch:
     """Store the batch's file and return the batch as stored. Idempotent, so a sender can safely retry."""
     now = work.clock.now()
     async with work.unit() as uow:
@@ -125,7 +134,9 @@ async def _store_batch(work: UnitOfWorkFactory, archive_path: ArchivePathResolve
     return batch
 
 
-def _add_receipts(router: APIRouter, reader: TrustReader, ledger: OutcomeLedger, archive_path: ArchivePathResolver) -> None:
+def _add_receipts(
+    router: APIRouter, reader: TrustReader, ledger: OutcomeLedger, archive_path: ArchivePathResolver
+) -> None:
 
     @handle(router, contract.GET_RECEIPT)
     async def get_receipt(vpd: Vpd, receipt: Receipt, query: contract.ReceiptQuery) -> Json:

@@ -12,9 +12,9 @@ import msgspec
 
 from services.ingest.domain import HTTP_BATCH_PREFIX
 from shared.codes import LmsCode
+from shared.formats.parsing.dates import MonthFirstDetector
+from shared.formats.parsing.text import BYTE_ORDER_MARKS, decode_text
 from shared.lms.files import FIELDS, WITHDRAWN, LmsProfile, RowParser, native_profile
-from shared.saved.dates import MonthFirstDetector
-from shared.saved.text import BYTE_ORDER_MARKS, decode_text
 
 MAX_BATCH_RECORDS: Final = 5000
 """The most records allowed in one batch."""
@@ -137,7 +137,9 @@ def _read_item(parser: RowParser, vpd: str, index: int, item: object) -> tuple[d
         values["user_idnumber"] = f"{vpd}-{person_id}"
     fields, errors = parser.parse(values)
     reported = {"user_idnumber" if fault.field == "person_id" else fault.field for fault in faults}
-    faults += [BatchFault(index, error.field, error.code, error.text) for error in errors if error.field not in reported]
+    faults += [
+        BatchFault(index, error.field, error.code, error.text) for error in errors if error.field not in reported
+    ]
     return fields, faults
 
 

@@ -9,7 +9,10 @@ from shared.lms.registry import list_feeds
 
 FEED_PREFIXES: Final = tuple(feed.file_prefix for feed in list_feeds() if feed.file_prefix)
 
-OWN_PREFIXES: Final = (HTTP_BATCH_PREFIX, *(prefix for prefix in FEED_PREFIXES if not prefix.startswith(HTTP_BATCH_PREFIX)))
+OWN_PREFIXES: Final = (
+    HTTP_BATCH_PREFIX,
+    *(prefix for prefix in FEED_PREFIXES if not prefix.startswith(HTTP_BATCH_PREFIX)),
+)
 """Every such file starts with one of these."""
 
 FULL: Final = "full-"
@@ -21,7 +24,9 @@ def _match_prefixes(reads: FeedContent, *others: str) -> str:
     return f"(?:{'|'.join(map(re.escape, prefixes))})"
 
 
-COMPLETIONS_NAME: Final = re.compile(rf"{_match_prefixes(FeedContent.COMPLETIONS, HTTP_BATCH_PREFIX)}[0-9a-f]{{32}}\.csv")
+COMPLETIONS_NAME: Final = re.compile(
+    rf"{_match_prefixes(FeedContent.COMPLETIONS, HTTP_BATCH_PREFIX)}[0-9a-f]{{32}}\.csv"
+)
 """Completions. They are always in the bridge's own format, whatever the trust's LMS exports."""
 
 STATUSES_NAME: Final = re.compile(rf"{_match_prefixes(FeedContent.STATUSES)}({FULL}|{HISTORY}|)[0-9a-f]{{32}}\.csv")

@@ -9,7 +9,7 @@ from typing import Final
 from services.ingest.domain import LMS_STREAM as STREAM
 from services.ingest.domain import original_name
 from services.ingest.lms import file_names
-from services.ingest.source import FileCheckResult, SourceLine, PersonMention, FileOffset, SnapshotReport, ReportRowKey
+from services.ingest.source import FileCheckResult, FileOffset, PersonMention, ReportRowKey, SnapshotReport, SourceLine
 from shared.accounting import Fate
 from shared.lms.files import (
     HISTORY,
@@ -55,7 +55,9 @@ class LmsFileSource:
         profile = self._profile_for(name)
         if match := file_names.STATUSES_NAME.fullmatch(name):
             is_history = match[1] == file_names.HISTORY
-            return SnapshotReport(f"{profile.name}-history" if is_history else profile.name, current=match[1] == file_names.FULL)
+            return SnapshotReport(
+                f"{profile.name}-history" if is_history else profile.name, current=match[1] == file_names.FULL
+            )
         return SnapshotReport(profile.name, profile.is_snapshot) if _is_report(profile) else None
 
     def read_people(self, path: Path, name: str) -> Iterator[PersonMention]:
@@ -86,7 +88,9 @@ class LmsFileSource:
         if file_names.STATUSES_NAME.fullmatch(name):
             return status_profile()
         for candidate in (name, original_name(name)):
-            if matched := next((profile for pattern, profile in self._others.items() if fnmatchcase(candidate, pattern)), None):
+            if matched := next(
+                (profile for pattern, profile in self._others.items() if fnmatchcase(candidate, pattern)), None
+            ):
                 return matched
         return self._profile
 

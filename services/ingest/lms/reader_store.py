@@ -17,7 +17,7 @@ from services.ingest.store import Arrival
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.lms.files import FIELDS, HISTORY
 from shared.lms.product import Feed
-from shared.lms.reader_port import Changes, ReadCompletion, ReportProgress, ReadStatus, ReportRow
+from shared.lms.reader_port import Changes, ReadCompletion, ReadStatus, ReportProgress, ReportRow
 
 STATUS_COLUMNS: Final = (
     "user_idnumber", "certification_idnumber", "status", "completed_at", "expires_on", "window_opens_on", "read",
@@ -30,7 +30,9 @@ log = structlog.get_logger(__name__)
 class DatabaseReaderStore:
     """Implements ``ReaderStore`` for one poll. The tables serve every product, whatever their names say."""
 
-    def __init__(self, work: UnitOfWorkFactory, archive_path: ArchivePathResolver, vpd: str, product: str, feed: Feed[Any]) -> None:
+    def __init__(
+        self, work: UnitOfWorkFactory, archive_path: ArchivePathResolver, vpd: str, product: str, feed: Feed[Any]
+    ) -> None:
         self._work = work
         self._archive_path = archive_path
         self._vpd = vpd

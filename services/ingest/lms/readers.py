@@ -21,7 +21,7 @@ from shared.lms.product import Feed, ReadLock
 from shared.lms.registry import PRODUCTS
 from shared.lms.throttle import RateLimitedTransport
 from shared.network.http_client import create_external_transport
-from shared.transport.poller import PollResult, PollTarget, PollSettings, ConnectionPoller
+from shared.network.transport.poller import ConnectionPoller, PollResult, PollSettings, PollTarget
 
 
 class FeedPoller:
@@ -45,7 +45,9 @@ class FeedPoller:
         self._local_locks: defaultdict[ReadLock, asyncio.Lock] = defaultdict(asyncio.Lock)
         polls = {
             PollTarget(trust.vpd, self._product, urlsplit(trust.lms.url).hostname or ""): partial(
-                self._poll, trust, RateLimitedTransport(transport or create_external_transport(), trust.lms.calls_per_minute)
+                self._poll,
+                trust,
+                RateLimitedTransport(transport or create_external_transport(), trust.lms.calls_per_minute),
             )
             for trust in trusts
             if feed.is_enabled(trust.lms, trust.lms.routing)
@@ -63,7 +65,9 @@ class FeedPoller:
     async def _poll(self, trust: TrustConfig, transport: RateLimitedTransport) -> PollResult:
         interval_seconds = self._feed.get_interval_seconds(trust.lms)
         store = DatabaseReaderStore(self._work, self._archive_path, trust.vpd, self._product, self._feed)
-        context = ReaderContext(trust.vpd, trust.lms, self._work.clock, store, partial(create_secret_reader, trust.vpd), transport)
+        context = ReaderContext(
+            trust.vpd, trust.lms, self._work.clock, store, partial(create_secret_reader, trust.vpd), transport
+        )
         # Closing the transport drops its connections; it stays usable, and keeps its rate limit, for the next poll.
         async with self._acquire(self._feed.get_lock(trust.vpd, trust.lms)) as is_held, aclosing(transport):
             if not is_held:

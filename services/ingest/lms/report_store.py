@@ -35,7 +35,9 @@ async def find_ingested(connection: AsyncConnection, vpd: str, seconds: Mapping[
     """Return the rows whose completion was already ingested under a different displayed time."""
     rows = list(seconds)
     params = {"vpd": vpd, **_columns(rows), "second": list(seconds.values())}
-    stored = {(row.user_idnumber, row.course_idnumber, row.second) for row in await connection.execute(_INGESTED, params)}
+    stored = {
+        (row.user_idnumber, row.course_idnumber, row.second) for row in await connection.execute(_INGESTED, params)
+    }
     return {row for row, second in seconds.items() if (row.user, row.course, second) in stored}
 
 

@@ -30,7 +30,9 @@ MAX_LATER_BATCHES: Final = 2_000
 """Later batches to search. No sender retries a request after this many others."""
 
 
-async def resolve_version(connection: AsyncConnection, archive_path: ArchivePathResolver, vpd: str, origin: str, batch: Batch) -> Batch:
+async def resolve_version(
+    connection: AsyncConnection, archive_path: ArchivePathResolver, vpd: str, origin: str, batch: Batch
+) -> Batch:
     """Return the batch to store: unchanged, or as its next version."""
     while (received := await _received_at(connection, vpd, batch)) is not None:
         later = await _later_batches(connection, vpd, origin, received)

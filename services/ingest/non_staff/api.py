@@ -6,13 +6,13 @@ from fastapi import APIRouter, HTTPException, Request
 from fastapi.responses import Response
 
 from services.ingest.arrival.accept import ArchivePathResolver
-from services.ingest.lms.api import BATCH_ERRORS, respond_to_batch, read_body
+from services.ingest.lms.api import BATCH_ERRORS, read_body, respond_to_batch
 from services.ingest.lms.batch import MAX_BATCH_RECORDS, BatchTooLargeError
 from services.ingest.non_staff.batch import COLUMNS, read_people
+from shared.common.json_types import Json
 from shared.contracts import ingest as contract
-from shared.json_types import Json
-from shared.service.component import Context
-from shared.service.routing import Vpd, handle
+from shared.platform.service.component import Context
+from shared.platform.service.routing import Vpd, handle
 
 _PEOPLE: Final = {
     "type": "array",

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Final
 
-from services.ingest.lms.batch import Batch, BatchFault, to_csv_bytes, check_date_order, parse_items
+from services.ingest.lms.batch import Batch, BatchFault, check_date_order, parse_items, to_csv_bytes
 from shared.codes import LmsCode
 from shared.lms.files import NonStaffRowParser, non_staff_profile
 
@@ -49,6 +49,8 @@ def _read_item(parser: NonStaffRowParser, index: int, item: object) -> tuple[dic
     fields, errors = parser.parse(values)
     reported = {fault.field for fault in faults}
     faults += [
-        BatchFault(index, error.field, error.code, error.text) for error in errors if error.field not in reported and not error.warning
+        BatchFault(index, error.field, error.code, error.text)
+        for error in errors
+        if error.field not in reported and not error.warning
     ]
     return fields, faults

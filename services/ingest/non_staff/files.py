@@ -5,7 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from services.ingest.domain import TRUST_STREAM
-from services.ingest.source import FileCheckResult, SourceLine, PersonMention, FileOffset
+from services.ingest.source import FileCheckResult, FileOffset, PersonMention, SourceLine
 from shared.lms.files import check_lms_file, non_staff_profile, read_completions
 from shared.messaging.topology import LMS
 

@@ -7,11 +7,11 @@ import msgspec
 from services.ingest.source import SourceLine
 from services.ingest.splitting.leases import SplitLease
 from shared import records
-from shared.bundles import bundle
-from shared.bundles.bundle import BUNDLE_SUFFIX, Bundle
 from shared.messaging.message import Message, derived_id, trace_of
 from shared.messaging.topology import BUNDLES, RECORDS, Topology
-from shared.tracing.tracer import TRACER
+from shared.messaging.tracing.tracer import TRACER
+from shared.platform.bundles import bundle
+from shared.platform.bundles.bundle import BUNDLE_SUFFIX, Bundle
 
 BUNDLE_SIZE: Final = 500
 """The most records in a bundle. The consumer stores them in one transaction."""

@@ -5,14 +5,14 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
-from services.ingest.source import SourceLine, FileOffset, ReportRowKey, FileSource
+from services.ingest.source import FileOffset, FileSource, ReportRowKey, SourceLine
 from services.ingest.splitting.bundling import Bundler
 from services.ingest.splitting.leases import SplitLease
 from shared import records
 from shared.accounting import LineFate
 from shared.errors import RecordError
 from shared.messaging.message import Message, Origin
-from shared.tracing.tracer import TRACER
+from shared.messaging.tracing.tracer import TRACER
 
 MAX_CHUNK_BYTES: Final = 1024 * 1024
 """A chunk ends after this many bytes even if it has fewer records, to bound memory use."""
@@ -94,7 +94,9 @@ class ChunkReader:
         return message
 
 
-def build_message(line: SourceLine, exchange: str, stream: str, origin: Origin, timestamp: int, trace: str = "") -> Message:
+def build_message(
+    line: SourceLine, exchange: str, stream: str, origin: Origin, timestamp: int, trace: str = ""
+) -> Message:
     """Return the message of one record. ``trace``: its trace parent, if its trace is sampled."""
     return Message(
         exchange=exchange,

@@ -13,10 +13,10 @@ import structlog
 from sqlalchemy import select
 
 from services.ingest.schema import FILES
-from services.ingest.source import SourceLine, FileOffset, FileSource
+from services.ingest.source import FileOffset, FileSource, SourceLine
 from services.ingest.splitting.chunks import build_message
 from services.ingest.store import AnyRow
-from services.ingest.towards_esr.store import load_error_codes
+from services.ingest.to_esr.store import load_error_codes
 from shared.accounting import Fate
 from shared.codes import MessageCode
 from shared.db.ledger import OutcomeLedger
@@ -39,7 +39,10 @@ class DeadLetterRebuilder:
     """Goes through a trust's files with dead-lettered lines, a page at a time."""
 
     def __init__(
-        self, ledger: OutcomeLedger, sources: Mapping[tuple[str, str], FileSource], archive_path: Callable[[str, str], Path]
+        self,
+        ledger: OutcomeLedger,
+        sources: Mapping[tuple[str, str], FileSource],
+        archive_path: Callable[[str, str], Path],
     ) -> None:
         self._ledger = ledger
         self._sources = sources

@@ -54,7 +54,9 @@ class InFlightLimits:
     """Applies while another trust's file is in progress, or was within ``RECENT_ACTIVITY_SECONDS``."""
 
 
-async def claim(connection: AsyncConnection, vpds: Sequence[str], seconds: float, limits: InFlightLimits) -> SplitLease | None:
+async def claim(
+    connection: AsyncConnection, vpds: Sequence[str], seconds: float, limits: InFlightLimits
+) -> SplitLease | None:
     """Lease the next file in round-robin order. No other replica splits it until the lease expires.
 
     A file with more records in flight than the limits allow is skipped.
@@ -125,7 +127,9 @@ async def release(connection: AsyncConnection, lease: SplitLease) -> None:
 async def revalidate(connection: AsyncConnection, lease: SplitLease) -> None:
     """Revalidate and restart a file that can no longer be read as it was at admission."""
     condition = is_arrival(lease.vpd, lease.name, lease.sha256) & FILES.c.status.in_(("ready", "splitting"))
-    await connection.execute(update(FILES).where(condition).values(_RESET_VALUES | {"status": "received", "code": "", "reason": ""}))
+    await connection.execute(
+        update(FILES).where(condition).values(_RESET_VALUES | {"status": "received", "code": "", "reason": ""})
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,9 +140,13 @@ class Contention:
     others_active: bool
 
 
-async def check_contention(connection: AsyncConnection, lease: SplitLease, vpds: Sequence[str], limits: InFlightLimits) -> Contention:
+async def check_contention(
+    connection: AsyncConnection, lease: SplitLease, vpds: Sequence[str], limits: InFlightLimits
+) -> Contention:
     """Return the contention for a file that is being split."""
-    row = (await connection.execute(_CONTENTION, _claim_params(vpds, limits) | {"of": lease.vpd, "name": lease.name})).one()
+    row = (
+        await connection.execute(_CONTENTION, _claim_params(vpds, limits) | {"of": lease.vpd, "name": lease.name})
+    ).one()
     return Contention(row.wait, row.at_work)
 
 
@@ -165,9 +173,7 @@ async def find_stalled(connection: AsyncConnection, seconds: float) -> list[tupl
     cutoff = func.now() - timedelta(seconds=seconds)
     unleased = FILES.c.claimed_until.is_(None) | (FILES.c.claimed_until < func.now())
     half_sent = (FILES.c.status == "splitting") & unleased & (FILES.c.code != FileCode.F019) & text(_HAS_IN_FLIGHT)
-    query = select(FILES.c.vpd, FILES.c.name).where(
-        (FILES.c.status == "split") | half_sent, FILES.c.last_turn < cutoff
-    )
+    query = select(FILES.c.vpd, FILES.c.name).where((FILES.c.status == "split") | half_sent, FILES.c.last_turn < cutoff)
     return [(row.vpd, row.name) for row in await connection.execute(query)]
 
 
@@ -183,7 +189,8 @@ _HAS_IN_FLIGHT: Final = (
 _IN_TRUSTS: Final = "vpd = ANY(CAST(:vpd AS text[]))"
 
 _OTHERS_ACTIVE: Final = (
-    f"(EXISTS (SELECT FROM ingest.files o WHERE o.vpd <> {{vpd}} AND o.{_IN_TRUSTS} AND o.status IN ('ready', 'splitting')) "
+    f"(EXISTS (SELECT FROM ingest.files o WHERE o.vpd <> {{vpd}} AND o.{_IN_TRUSTS} AND o.status IN ('ready', "
+    "'splitting')) "
     f"OR EXISTS (SELECT FROM ingest.files o WHERE o.vpd <> {{vpd}} AND o.{_IN_TRUSTS} "
     "AND o.last_turn > now() - make_interval(secs => :recently)))"
 )

@@ -12,7 +12,7 @@ import structlog
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
-from services.ingest.source import SnapshotReport, ReportRowKey
+from services.ingest.source import ReportRowKey, SnapshotReport
 from services.ingest.splitting.chunks import RecordChunk
 from services.ingest.splitting.leases import SplitLease
 from shared import records
@@ -66,7 +66,9 @@ class UnchangedRowFilter:
                 self._sent_keys.add(key)
 
 
-async def record_rows(uow: UnitOfWork, lease: SplitLease, report: SnapshotReport, sent: RecordChunk, *, done: bool) -> None:
+async def record_rows(
+    uow: UnitOfWork, lease: SplitLease, report: SnapshotReport, sent: RecordChunk, *, done: bool
+) -> None:
     """Record the rows sent and seen. At the end of a current-state report, publish the removed rows."""
     sent_rows = sorted(sent.digests.items(), key=lambda item: _identity(item[0]))
     if sent_rows:

@@ -15,13 +15,12 @@ import structlog
 
 from services.ingest import store
 from services.ingest.handlers import record_outcomes
-from services.ingest.source import SnapshotReport, ReportSource, FileSource
-from services.ingest.splitting import report_diff
-from services.ingest.splitting import leases
+from services.ingest.source import FileSource, ReportSource, SnapshotReport
+from services.ingest.splitting import leases, report_diff
+from services.ingest.splitting.chunks import ChunkReader, RecordChunk
+from services.ingest.splitting.leases import Contention, InFlightLimits, SplitLease
 from services.ingest.splitting.pipeline import PublishPipeline
 from services.ingest.splitting.report_diff import UnchangedRowFilter
-from services.ingest.splitting.chunks import ChunkReader, RecordChunk
-from services.ingest.splitting.leases import InFlightLimits, Contention, SplitLease
 from shared import events
 from shared.accounting import Fate, LineFate, Range, to_ranges
 from shared.db.ledger import FileKey
@@ -119,13 +118,17 @@ class FileSplitter:
                 await self._checkpoint(lease, pipeline.take_confirmed())
                 raise
             confirmed = pipeline.take_confirmed()
-            checkpointed = await self._checkpoint(lease, confirmed, self._claim_seconds if contention else None, ended=feeder.ended)
+            checkpointed = await self._checkpoint(
+                lease, confirmed, self._claim_seconds if contention else None, ended=feeder.ended
+            )
             if checkpointed is None:
                 break
             sent, accounted = sent + confirmed.records, checkpointed
         return sent
 
-    async def _publish_turn(self, lease: SplitLease, feeder: "_RecordFeeder", pipeline: PublishPipeline, records: int) -> Contention | None:
+    async def _publish_turn(
+        self, lease: SplitLease, feeder: "_RecordFeeder", pipeline: PublishPipeline, records: int
+    ) -> Contention | None:
         """Publish up to ``records`` records.
 
         Returns the current contention if the file may continue at once. Otherwise waits for all confirms and returns
@@ -173,14 +176,18 @@ class FileSplitter:
             if done:
                 _publish_split(uow, lease)
             if locked:
-                await record_outcomes(uow, self._work, self._unsent_outcomes(uow, lease, sent), [(lease.vpd, lease.name)])
+                await record_outcomes(
+                    uow, self._work, self._unsent_outcomes(uow, lease, sent), [(lease.vpd, lease.name)]
+                )
         return accounted
 
     def _report_for(self, lease: SplitLease) -> SnapshotReport | None:
         source = self._sources[lease.vpd, lease.origin]
         return source.report_for(lease.name) if isinstance(source, ReportSource) else None
 
-    def _unsent_outcomes(self, uow: UnitOfWork, lease: SplitLease, sent: RecordChunk) -> Iterator[tuple[FileKey, Range]]:
+    def _unsent_outcomes(
+        self, uow: UnitOfWork, lease: SplitLease, sent: RecordChunk
+    ) -> Iterator[tuple[FileKey, Range]]:
         """Yield outcomes for the records that were not sent, and dead-letter the invalid ones."""
         fates = list(sent.ignored)
         for message, error in sent.faulty:
@@ -194,7 +201,9 @@ class FileSplitter:
 class _RecordFeeder:
     """Feeds a file's records to a publish pipeline, one turn at a time."""
 
-    def __init__(self, reader: ChunkReader, row_filter: UnchangedRowFilter | None, position: int, seconds: float) -> None:
+    def __init__(
+        self, reader: ChunkReader, row_filter: UnchangedRowFilter | None, position: int, seconds: float
+    ) -> None:
         self._reader = reader
         self._row_filter = row_filter
         self._seconds = seconds

@@ -4,18 +4,16 @@ from time import monotonic
 
 from fastapi import APIRouter, HTTPException
 
-from services.outbound.accounts import commands
-from services.outbound.accounts import guard
+from services.outbound.accounts import commands, guard
 from services.outbound.accounts.commands import AccountCommands
-from services.outbound.lms import refusals
-from services.outbound.lms import connection_state
+from services.outbound.lms import connection_state, refusals
 from services.outbound.reconcile import Reconciler
+from shared.common.json_types import Json
 from shared.contracts import accounts as contract
 from shared.contracts.base import RevealQuery
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.json_types import Json
-from shared.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle
 
 
 def make_people_router(work: UnitOfWorkFactory, reader: TrustReader, reconciler: Reconciler) -> APIRouter:
@@ -57,7 +55,9 @@ def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReade
         ``warnings`` lists instead the accounts that have a substitute for a value that the LMS would refuse.
         """
         async with reader.trust(vpd) as connection:
-            return await commands.list_pending_accounts(connection, vpd, query.after, query.limit, warnings=query.warnings)
+            return await commands.list_pending_accounts(
+                connection, vpd, query.after, query.limit, warnings=query.warnings
+            )
 
     @handle(router, contract.GET_ACCOUNT)
     async def get_account(vpd: Vpd, person_id: str) -> Json:

@@ -6,18 +6,17 @@ from typing import Any, Final, Literal, get_args
 from sqlalchemy import RowMapping, and_, exists, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts import guard
-from services.outbound.accounts import match_store
-from services.outbound.accounts.linking import NO_CAUSE, CONFLICT_REASONS
+from services.outbound.accounts import guard, match_store
+from services.outbound.accounts.linking import CONFLICT_REASONS, NO_CAUSE
 from services.outbound.accounts.match_store import AuditedDecision, StoredMatch
 from services.outbound.accounts.matching import normalise_name
 from services.outbound.schema import ACCOUNTS, DECISIONS, GUARDS
-from shared.choices import MAX_ROWS
+from shared.common.credentials import describe_credential
+from shared.contracts.choices import MAX_ROWS
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.events import PersonLinked
 from shared.lms.writer_port import Candidate
-from shared.service.credentials import describe_credential
 
 MatchVerdict = Literal["link", "new", "undo"]
 VERDICTS: Final[tuple[MatchVerdict, ...]] = get_args(MatchVerdict)
@@ -33,7 +32,9 @@ class AccountCommands:
         self._work = work
         self._who = who
 
-    async def decide_match(self, vpd: str, person_id: str, verdict: MatchVerdict, why: str, lms_id: str = "") -> dict[str, Any]:
+    async def decide_match(
+        self, vpd: str, person_id: str, verdict: MatchVerdict, why: str, lms_id: str = ""
+    ) -> dict[str, Any]:
         """Decide which account belongs to a person.
 
         ``link``: the candidate ``lms_id`` is theirs. ``new``: none is, so they get a new one. ``undo``: the linked
@@ -111,7 +112,10 @@ async def list_open_matches(connection: AsyncConnection, vpd: str, *, reveal: bo
             "person_id": match.person_id,
             "reason": match.reason,
             "person": _person_json(people.get(match.person_id, {}), reveal=reveal),
-            "candidates": [_candidate_json(candidate, people.get(match.person_id, {}), reveal=reveal) for candidate in match.candidates],
+            "candidates": [
+                _candidate_json(candidate, people.get(match.person_id, {}), reveal=reveal)
+                for candidate in match.candidates
+            ],
             "excluded": list(match.excluded),
         }
         for match in pending

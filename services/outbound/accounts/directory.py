@@ -37,7 +37,9 @@ _ACCOUNT_DISABLED_FLAG: Final = 0x2
 
 _INCOMPLETE: Final = {
     RESULT_REFERRAL: "refers to another server, which is not followed; set 'url' and 'base' to where the people are",
-    RESULT_SIZE_LIMIT_EXCEEDED: f"cut the search short at its size limit; allow at least {2 * SEARCH_BATCH_SIZE} entries",
+    RESULT_SIZE_LIMIT_EXCEEDED: (
+        f"cut the search short at its size limit; allow at least {2 * SEARCH_BATCH_SIZE} entries"
+    ),
     RESULT_TIME_LIMIT_EXCEEDED: "cut the search short at its time limit; index the attribute in 'search'",
 }
 """Results for which ldap3 raises nothing, although entries may be missing."""

@@ -11,8 +11,8 @@ from typing import Any, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts.pending import UNRELEASED_SUSPENSION
 from services.outbound.accounts.match_store import AuditedDecision, record_decision
+from services.outbound.accounts.pending import UNRELEASED_SUSPENSION
 from services.outbound.barriers import ACCOUNT_BARRIER
 from shared.config.accounts import AccountPolicy
 from shared.db.unit_of_work import UnitOfWork
@@ -41,7 +41,9 @@ def daily_limit(counts: SuspensionCounts, policy: AccountPolicy) -> int:
     return max(policy.max_suspensions_always, int(counts.open * policy.max_suspensions_percent / 100))
 
 
-async def count_suspensions(connection: AsyncConnection, vpd: str, day: date, *, force: bool = False) -> SuspensionCounts:
+async def count_suspensions(
+    connection: AsyncConnection, vpd: str, day: date, *, force: bool = False
+) -> SuspensionCounts:
     """Count a trust's suspensions. The full scan is skipped if none are waiting, unless ``force``."""
     waiting = int(await connection.scalar(_WAITING, {"vpd": vpd, "day": day}) or 0)
     if not waiting and not force:
@@ -79,7 +81,9 @@ async def refuse(uow: UnitOfWork, vpd: str, day: date, *, expected: int, who: st
     counts = await count_suspensions(uow.connection, vpd, day)
     _require_expected(counts.waiting, expected)
     now = datetime.fromtimestamp(uow.timestamp).astimezone()
-    await record_decision(uow.connection, vpd, AuditedDecision(SUBJECT, "refuse", who, why, {"suspensions": expected}), now)
+    await record_decision(
+        uow.connection, vpd, AuditedDecision(SUBJECT, "refuse", who, why, {"suspensions": expected}), now
+    )
 
 
 def _require_expected(number: int, expected: int) -> None:
@@ -124,7 +128,9 @@ async def count_held(connection: AsyncConnection, vpd: str) -> int:
 
 _PENDING_SUSPENSION: Final = f"a.vpd = :vpd AND {UNRELEASED_SUSPENSION.format(row='a')} AND {ACCOUNT_BARRIER}"
 
-_WAITING: Final = text(f"SELECT count(*) FROM outbound.accounts a WHERE {_PENDING_SUSPENSION} AND (a.dirty OR a.look_on <= :day)")
+_WAITING: Final = text(
+    f"SELECT count(*) FROM outbound.accounts a WHERE {_PENDING_SUSPENSION} AND (a.dirty OR a.look_on <= :day)"
+)
 
 _HELD_ON: Final = text("SELECT max(day) FROM outbound.guards WHERE vpd = :vpd AND released_at IS NULL")
 

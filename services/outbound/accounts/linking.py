@@ -7,15 +7,15 @@ from time import monotonic
 import structlog
 
 from services.outbound.accounts import match_store
-from services.outbound.accounts.pending import AccountRow, AccountResult, save_results
 from services.outbound.accounts.match_store import AuditedDecision, MatchAttempt, StoredMatch
-from services.outbound.accounts.matching import Match, MatchReason, match_account, normalise_name, match_conflict
-from services.outbound.domain import AccountStep
+from services.outbound.accounts.matching import Match, MatchReason, match_account, match_conflict, normalise_name
+from services.outbound.accounts.pending import AccountResult, AccountRow, save_results
 from services.outbound.desired_state import make_idnumber
+from services.outbound.domain import AccountStep
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
-from shared.lms.writer_port import Account, Accounts, OperationResult, Candidate, AccountSearchCriteria
+from shared.lms.writer_port import Account, Accounts, AccountSearchCriteria, Candidate, OperationResult
 
 NOT_FOUND_CODES = frozenset({"unknown-account"})
 """Refusal codes meaning that no account has the idnumber. During an unlink, the last attempt was interrupted."""
@@ -78,7 +78,8 @@ class AccountLinker:
         """
         refused = [entry for entry in refused if entry[0].matched != "own"]
         criteria = [
-            replace(self._criteria_for(row, {}), username=desired.username, email=desired.email) for row, desired, _ in refused
+            replace(self._criteria_for(row, {}), username=desired.username, email=desired.email)
+            for row, desired, _ in refused
         ]
         candidate_lists = await self._accounts.find_candidates(criteria)
         attempts = []
@@ -106,7 +107,9 @@ class AccountLinker:
             # The LMS ID alone is not enough: a restored or rebuilt site may have reassigned it.
             similar = [candidate for candidate in candidates if _is_similar(seen, candidate)]
             is_first_attempt = row.refused != IDNUMBER_RESTORED  # only once, to avoid an endless loop
-            exists = is_first_attempt and bool(seen.lms_id) and any(candidate.lms_id == seen.lms_id for candidate in similar)
+            exists = (
+                is_first_attempt and bool(seen.lms_id) and any(candidate.lms_id == seen.lms_id for candidate in similar)
+            )
             if exists and (await self._accounts.adopt(seen.lms_id, seen.idnumber)).is_successful:
                 results.append(AccountResult(row.person_id, row.revision, refused=IDNUMBER_RESTORED, done=False))
                 log.warning("an account had another idnumber, and has ours again", vpd=self._trust.vpd)
@@ -139,11 +142,15 @@ class AccountLinker:
             if not await self._restore(match_record):
                 self._not_before = monotonic() + UNLINK_RETRY_SECONDS
                 continue
-            asked = replace(match_record, state="asked", lms_id="", excluded=(*match_record.excluded, match_record.lms_id))
+            asked = replace(
+                match_record, state="asked", lms_id="", excluded=(*match_record.excluded, match_record.lms_id)
+            )
             async with self._work.unit() as uow:
                 await match_store.update_match(uow.connection, self._trust.vpd, asked, self._work.clock.now())
                 # Reset again: a result for the other person's account may have arrived since.
-                await match_store.requeue_account(uow.connection, self._trust.vpd, match_record.person_id, "asked", reset=True)
+                await match_store.requeue_account(
+                    uow.connection, self._trust.vpd, match_record.person_id, "asked", reset=True
+                )
             self.unlinking -= {match_record.person_id}
             done += 1
         return done
@@ -153,7 +160,10 @@ class AccountLinker:
 
         The user name and e-mail address go first, because the person needs them for another account.
         """
-        original, idnumber_key = match_record.candidate(match_record.lms_id), make_idnumber(self._trust.vpd, match_record.person_id)
+        original, idnumber_key = (
+            match_record.candidate(match_record.lms_id),
+            make_idnumber(self._trust.vpd, match_record.person_id),
+        )
         if original is not None and original.email:
             (result,) = await self._accounts.update_account([_to_account(idnumber_key, original)])
             if not result.is_successful and result.code not in NOT_FOUND_CODES:
@@ -175,7 +185,11 @@ class AccountLinker:
             eligible = [candidate for candidate in matches_found if candidate.lms_id not in excluded]
             match = match_account(search, row.person.first_name, eligible, self._trust.accounts.link)
             # Do not store the other candidates, which belong to other people.
-            eligible = [candidate for candidate in eligible if candidate.lms_id == match.lms_id or candidate.lms_id in match.among]
+            eligible = [
+                candidate
+                for candidate in eligible
+                if candidate.lms_id == match.lms_id or candidate.lms_id in match.among
+            ]
             owner = taken.get(match.lms_id, row.person_id) if match.verdict == "link" else row.person_id
             if owner != row.person_id:
                 match = Match("ask", "belongs-to-another", among=(match.lms_id,))
@@ -189,7 +203,9 @@ class AccountLinker:
         vpd, now = self._trust.vpd, self._work.clock.now()
         states = {"ask": "asked", "link": "linked", "new": "new"}
         async with self._work.unit() as uow:
-            await match_store.save_attempts(uow.connection, vpd, [attempt for attempt in attempts if attempt.match.verdict != "new"], now)
+            await match_store.save_attempts(
+                uow.connection, vpd, [attempt for attempt in attempts if attempt.match.verdict != "new"], now
+            )
             for attempt in attempts:
                 await self._publish_match(uow, attempt)
             results = [
@@ -242,7 +258,9 @@ class AccountLinker:
 
 def _is_similar(seen: Account, candidate: Candidate) -> bool:
     """Whether a candidate could be the same account under another idnumber."""
-    names = normalise_name(seen.first_name + seen.last_name) == normalise_name(candidate.first_name + candidate.last_name)
+    names = normalise_name(seen.first_name + seen.last_name) == normalise_name(
+        candidate.first_name + candidate.last_name
+    )
     return names or seen.username == candidate.username or seen.email.casefold() == candidate.email.casefold() != ""
 
 

@@ -68,7 +68,9 @@ async def load_matches(connection: AsyncConnection, vpd: str, people: Sequence[s
 
 async def list_by_state(connection: AsyncConnection, vpd: str, state: str, rows: int) -> list[StoredMatch]:
     """Return the matches in a state, oldest first."""
-    return [_row_to_match(row) for row in await connection.execute(_BY_STATE, {"vpd": vpd, "state": state, "rows": rows})]
+    return [
+        _row_to_match(row) for row in await connection.execute(_BY_STATE, {"vpd": vpd, "state": state, "rows": rows})
+    ]
 
 
 async def find_owners(connection: AsyncConnection, vpd: str, lms_ids: Sequence[str]) -> dict[str, str]:

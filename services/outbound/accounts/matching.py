@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import Final, Literal
 
 from shared.lms.account_settings import LinkSettings
-from shared.lms.writer_port import Candidate, AccountSearchCriteria
+from shared.lms.writer_port import AccountSearchCriteria, Candidate
 
 MatchReason = Literal[
     "",
@@ -54,7 +54,9 @@ class _Agreement:
     first_name: bool
 
 
-def match_account(criteria: AccountSearchCriteria, first_name: str, candidates: Sequence[Candidate], settings: LinkSettings) -> Match:
+def match_account(
+    criteria: AccountSearchCriteria, first_name: str, candidates: Sequence[Candidate], settings: LinkSettings
+) -> Match:
     """Decide which LMS account, if any, is the person's.
 
     An account with the bridge's idnumber for another person, in any trust, is never reassigned.
@@ -67,7 +69,9 @@ def match_account(criteria: AccountSearchCriteria, first_name: str, candidates: 
     unclaimed = [candidate for candidate in candidates if not _BRIDGE_IDNUMBER.fullmatch(candidate.idnumber)]
     if settings.by == "ni_number":
         return _match_by_ni_number(criteria, first_name, unclaimed, settings)
-    return _match_by_key(criteria, [candidate for candidate in unclaimed if _has_same_key(criteria, candidate, settings)])
+    return _match_by_key(
+        criteria, [candidate for candidate in unclaimed if _has_same_key(criteria, candidate, settings)]
+    )
 
 
 def normalise_name(name: str) -> str:
@@ -81,10 +85,20 @@ def normalise_number(number: str) -> str:
     return re.sub(r"\s+", "", number).upper()
 
 
-def _match_by_ni_number(criteria: AccountSearchCriteria, first_name: str, candidates: Sequence[Candidate], settings: LinkSettings) -> Match:
+def _match_by_ni_number(
+    criteria: AccountSearchCriteria, first_name: str, candidates: Sequence[Candidate], settings: LinkSettings
+) -> Match:
     comparisons = [(candidate, _compare(criteria, first_name, candidate, settings)) for candidate in candidates]
-    full_matches = [candidate for candidate, agreement in comparisons if agreement.ni_number and agreement.birth_date and agreement.last_name]
-    partial_matches = [(candidate, reason) for candidate, agreement in comparisons if candidate not in full_matches and (reason := _partial_match_reason(agreement)) is not None]
+    full_matches = [
+        candidate
+        for candidate, agreement in comparisons
+        if agreement.ni_number and agreement.birth_date and agreement.last_name
+    ]
+    partial_matches = [
+        (candidate, reason)
+        for candidate, agreement in comparisons
+        if candidate not in full_matches and (reason := _partial_match_reason(agreement)) is not None
+    ]
     if len(full_matches) == 1 and not partial_matches:
         return Match("link", "all-agree", full_matches[0].lms_id)
     among = tuple(candidate.lms_id for candidate in (*full_matches, *(candidate for candidate, _ in partial_matches)))
@@ -93,7 +107,9 @@ def _match_by_ni_number(criteria: AccountSearchCriteria, first_name: str, candid
     return Match("ask", partial_matches[0][1], among=among) if partial_matches else Match("new", "no-candidate")
 
 
-def _compare(criteria: AccountSearchCriteria, first_name: str, candidate: Candidate, settings: LinkSettings) -> _Agreement:
+def _compare(
+    criteria: AccountSearchCriteria, first_name: str, candidate: Candidate, settings: LinkSettings
+) -> _Agreement:
     ni_number = candidate.fields.get(settings.ni_number_field or "", "")
     birth_date = candidate.fields.get(settings.birth_date_field or "", "")
     return _Agreement(
@@ -120,7 +136,11 @@ def _partial_match_reason(agreement: _Agreement) -> MatchReason | None:
         return None
     if agreement.ni_number is False:
         return "ni-number-differs" if agreement.birth_date and agreement.first_name and agreement.last_name else None
-    similar = agreement.last_name or agreement.first_name if agreement.birth_date else agreement.last_name and agreement.first_name
+    similar = (
+        agreement.last_name or agreement.first_name
+        if agreement.birth_date
+        else agreement.last_name and agreement.first_name
+    )
     return "ni-number-missing" if similar else None
 
 

@@ -83,7 +83,9 @@ class WorkQuery:
     held: bool = False
 
 
-async def find_trusts_with_work(connection: AsyncConnection, queries: Mapping[str, WorkQuery], day: date, now: datetime) -> set[str]:
+async def find_trusts_with_work(
+    connection: AsyncConnection, queries: Mapping[str, WorkQuery], day: date, now: datetime
+) -> set[str]:
     """Return the trusts whose LMS may have pending work."""
     params = {"jobs": [query.jobs for query in queries.values()], "held": [query.held for query in queries.values()]}
     return set(await connection.scalars(_TRUSTS, {"vpds": list(queries), "day": day, "now": now} | params))
@@ -93,7 +95,9 @@ async def load_pending_accounts(
     connection: AsyncConnection, vpd: str, day: date, now: datetime, rows: int, *, suspensions_held: bool
 ) -> list[AccountRow]:
     """Return accounts that may be out of date, excluding suspensions while the guard holds them."""
-    pending_rows = await connection.execute(_DIRTY, {"vpd": vpd, "day": day, "now": now, "rows": rows, "held": suspensions_held})
+    pending_rows = await connection.execute(
+        _DIRTY, {"vpd": vpd, "day": day, "now": now, "rows": rows, "held": suspensions_held}
+    )
     return [
         AccountRow(
             row.person_id,
@@ -185,14 +189,16 @@ OR (SELECT true FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.look_on <= :d
         AND {_NOT_HELD} LIMIT 1)
 OR t.jobs AND (SELECT true FROM outbound.accounts a
     WHERE a.vpd = t.vpd AND a.jobs_dirty AND a.seen IS NOT NULL AND {ACCOUNT_BARRIER} ORDER BY a.file_no LIMIT 1)
-OR t.jobs AND (SELECT true FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.dirty AND {FILE_BARRIER.format(row="h")} LIMIT 1)
+OR t.jobs AND (SELECT true FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.dirty AND
+    {FILE_BARRIER.format(row="h")} LIMIT 1)
 OR (SELECT true FROM outbound.matches m WHERE m.vpd = t.vpd AND m.state = 'returning' LIMIT 1)
 OR COALESCE((SELECT min(d.file_no) FROM outbound.deliveries d
         WHERE d.vpd = t.vpd AND d.state IN ('wanted', 'withdrawing')) <= {_NEWEST_BARRIER}, false)
     AND (SELECT true FROM outbound.deliveries d JOIN outbound.accounts a USING (vpd, person_id)
         WHERE d.vpd = t.vpd AND d.state IN ('wanted', 'withdrawing') AND d.content <> '{{}}'
         AND COALESCE(d.content->>'achieved_on', '') <= to_char(CAST(:day AS date), 'YYYY-MM-DD')
-        AND (a.seen IS NOT NULL OR a.person->>'same_as' <> '') AND {FILE_BARRIER.format(row="d")} ORDER BY d.file_no LIMIT 1)
+        AND (a.seen IS NOT NULL OR a.person->>'same_as' <> '') AND {FILE_BARRIER.format(row="d")} ORDER BY d.file_no
+            LIMIT 1)
 """)
 """Runs after every batch of events, so it must be cheap.
 

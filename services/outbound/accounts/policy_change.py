@@ -12,8 +12,8 @@ from sqlalchemy import select, text
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
-from services.outbound.schema import ACCOUNTS, POLICIES
 from services.outbound.desired_state import suspension_date
+from services.outbound.schema import ACCOUNTS, POLICIES
 from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy
 from shared.events import Person

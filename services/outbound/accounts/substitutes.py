@@ -9,10 +9,10 @@ from typing import Final
 
 from services.outbound.desired_state import NO_MAIL_DOMAIN
 from shared.codes import AccountCode
+from shared.formats.parsing.transliteration import transliterate
 from shared.lms.account_limits import MAX_FIELD_LENGTHS, PROTECTED_USERNAMES, is_email
 from shared.lms.product import Capability
 from shared.lms.writer_port import Account
-from shared.saved.transliteration import transliterate
 
 NO_NAME: Final = "-"
 

@@ -7,21 +7,20 @@ from datetime import date, timedelta
 from itertools import groupby
 from typing import Final
 
-from services.outbound.accounts import pending
-from services.outbound.accounts import guard
+from services.outbound.accounts import guard, pending
 from services.outbound.accounts.directory import Directory
-from services.outbound.accounts.pending import AccountRow, AccountResult
-from services.outbound.accounts.linking import NOT_FOUND_CODES, NO_CAUSE, CONFLICT_REASONS, AccountLinker
+from services.outbound.accounts.linking import CONFLICT_REASONS, NO_CAUSE, NOT_FOUND_CODES, AccountLinker
+from services.outbound.accounts.pending import AccountResult, AccountRow
 from services.outbound.accounts.substitutes import substitute_refused_values
+from services.outbound.desired_state import desired_account, needs_directory_lookup, preserve_ownership
 from services.outbound.domain import AccountStep, next_step
 from services.outbound.learning import pending as due_learning
 from services.outbound.lms import refusals
-from services.outbound.desired_state import preserve_ownership, needs_directory_lookup, desired_account
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.lms.writer_port import Account, Accounts, OperationResult
-from shared.tracing.tracer import TRACER
+from shared.messaging.tracing.tracer import TRACER
 
 PlannedStep = tuple[AccountRow, AccountStep]
 
@@ -31,7 +30,9 @@ _EVENTS: Final = {"suspend": events.AccountSuspended, "reactivate": events.Accou
 class AccountSync:
     """Brings one trust's accounts to the desired state."""
 
-    def __init__(self, work: UnitOfWorkFactory, trust: TrustConfig, accounts: Accounts, directory: Directory | None) -> None:
+    def __init__(
+        self, work: UnitOfWorkFactory, trust: TrustConfig, accounts: Accounts, directory: Directory | None
+    ) -> None:
         self._work = work
         self._trust = trust
         self._accounts = accounts
@@ -52,11 +53,15 @@ class AccountSync:
             suspensions = await guard.count_suspensions(connection, vpd, day)
             held = guard.should_hold(suspensions, self._trust.accounts)
             self.held_on = day if held else None
-            rows = await pending.load_pending_accounts(connection, vpd, day, now, self._trust.lms.rows, suspensions_held=held)
+            rows = await pending.load_pending_accounts(
+                connection, vpd, day, now, self._trust.lms.rows, suspensions_held=held
+            )
         if held:
             async with self._work.unit() as uow:
                 await guard.hold(uow, vpd, day)
-        rows = await self._refresh_external_suspensions([row for row in rows if row.person_id not in self._linker.unlinking])
+        rows = await self._refresh_external_suspensions(
+            [row for row in rows if row.person_id not in self._linker.unlinking]
+        )
         names = await self._look_up_usernames(rows, day)
         steps, up_to_date = self._plan_steps(rows, names, day)
         if up_to_date:
@@ -103,7 +108,9 @@ class AccountSync:
             names |= new_names
         return names
 
-    def _plan_steps(self, rows: Sequence[AccountRow], names: dict[str, str], day: date) -> tuple[list[PlannedStep], list[AccountResult]]:
+    def _plan_steps(
+        self, rows: Sequence[AccountRow], names: dict[str, str], day: date
+    ) -> tuple[list[PlannedStep], list[AccountResult]]:
         policy = self._trust.accounts
         steps: list[PlannedStep] = []
         up_to_date: list[AccountResult] = []
@@ -186,7 +193,9 @@ class AccountSync:
                     look_on = self._next_check_day(row, names.get(row.person_id, ""), day)
                     updates.append(self._handle_refused(uow, row, step, result, look_on))
             await pending.save_results(uow.connection, self._trust.vpd, updates)
-            previous_codes = [row.refused for (row, _), result in zip(members, results, strict=True) if result.is_successful]
+            previous_codes = [
+                row.refused for (row, _), result in zip(members, results, strict=True) if result.is_successful
+            ]
             await self._followers.retry_resolved(uow.connection, previous_codes, day)
             reactivated = [row.person_id for (row, step), result in zip(members, results, strict=True)
                       if step.operation == "reactivate" and result.is_successful]  # fmt: skip
@@ -195,7 +204,13 @@ class AccountSync:
                 await due_learning.requeue_for_accounts(uow.connection, self._trust.vpd, reactivated)
 
     def _handle_accepted(
-        self, uow: UnitOfWork, row: AccountRow, step: AccountStep, result: OperationResult, names: dict[str, str], day: date
+        self,
+        uow: UnitOfWork,
+        row: AccountRow,
+        step: AccountStep,
+        result: OperationResult,
+        names: dict[str, str],
+        day: date,
     ) -> AccountResult:
         _publish_change(uow, self._trust.vpd, row, step)
         lms_id = result.lms_id or (row.seen.lms_id if row.seen else "")
@@ -210,7 +225,9 @@ class AccountSync:
             warnings=self._build_desired(row, names.get(row.person_id, ""), day)[1],
         )
 
-    def _handle_refused(self, uow: UnitOfWork, row: AccountRow, step: AccountStep | None, result: OperationResult, look_on: date | None) -> AccountResult:
+    def _handle_refused(
+        self, uow: UnitOfWork, row: AccountRow, step: AccountStep | None, result: OperationResult, look_on: date | None
+    ) -> AccountResult:
         """Record a refusal for a later retry, or schedule a look-up if the outcome is unknown.
 
         An account that exists is recorded despite any error, or it would never be suspended. A failed suspension is
@@ -227,7 +244,9 @@ class AccountSync:
         is_suspension = step is not None and step.operation == "suspend"
         if is_suspension:
             look_on = self._work.clock.today() + timedelta(days=1)
-        return AccountResult(row.person_id, row.revision, created, refused=code, look_on=look_on, released=is_suspension)
+        return AccountResult(
+            row.person_id, row.revision, created, refused=code, look_on=look_on, released=is_suspension
+        )
 
 
 def _publish_change(uow: UnitOfWork, vpd: str, row: AccountRow, step: AccountStep) -> None:

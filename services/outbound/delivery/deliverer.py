@@ -16,7 +16,7 @@ from typing import Final
 import structlog
 
 from services.outbound.delivery import store as delivered
-from services.outbound.delivery.outgoing import OutgoingFile, DeliveryTarget
+from services.outbound.delivery.outgoing import DeliveryTarget, OutgoingFile
 from services.outbound.locks import trust_lock
 from shared.config import BridgeConfig
 from shared.config.remote_connections import list_remote_connections
@@ -28,8 +28,8 @@ from shared.errors import (
     TransportFolderError,
     TransportUnavailableError,
 )
-from shared.transport.port import Entry, Session
-from shared.transport.poller import PollResult, PollTarget, PollSettings, ConnectionPoller
+from shared.network.transport.poller import ConnectionPoller, PollResult, PollSettings, PollTarget
+from shared.network.transport.port import Entry, Session
 
 JOB: Final = "deliver"
 
@@ -45,7 +45,9 @@ log = structlog.get_logger(__name__)
 class FileDeliverer:
     """Delivers new files over the connection of every trust that has one."""
 
-    def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig, files: Path, pace: PollSettings | None = None) -> None:
+    def __init__(
+        self, work: UnitOfWorkFactory, config: BridgeConfig, files: Path, pace: PollSettings | None = None
+    ) -> None:
         self._work = work
         self._targets = {
             line: DeliveryTarget(line, connection, files / line.vpd / f"to-{line.folder}")
@@ -92,7 +94,9 @@ class FileDeliverer:
         target.mark_delivered(file for file in files if (file.name, file.sha256) in already_delivered)
         return [file for file in files if (file.name, file.sha256) not in already_delivered]
 
-    async def _deliver(self, target: DeliveryTarget, session: Session, files: list[OutgoingFile]) -> tuple[int, BridgeError | None]:
+    async def _deliver(
+        self, target: DeliveryTarget, session: Session, files: list[OutgoingFile]
+    ) -> tuple[int, BridgeError | None]:
         """Deliver files in name order. Return the number delivered and any error that blocked one."""
         sent = 0
         failure: BridgeError | None = None
@@ -104,7 +108,9 @@ class FileDeliverer:
                 continue
             async with self._work.engine.begin() as connection:
                 now = self._work.clock.now()
-                await delivered.record_delivery(connection, target.line.vpd, target.key, file.name, file.sha256, file.size, now)
+                await delivered.record_delivery(
+                    connection, target.line.vpd, target.key, file.name, file.sha256, file.size, now
+                )
             target.mark_delivered([file])
             self._work.metrics.connection_files.labels(JOB, target.line.vpd, target.line.folder).inc()
             sent += 1

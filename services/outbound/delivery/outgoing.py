@@ -8,12 +8,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from shared.config_types.connections import Connection
+from shared.common.config_types.connections import Connection
 from shared.errors import StorageUnavailableError
-from shared.transport.local import open_local_file, read_block, translate_storage_errors
-from shared.transport.names import decode_name, is_safe
-from shared.transport.remote import LazyRemote
-from shared.transport.poller import PollTarget
+from shared.network.transport.local import open_local_file, read_block, translate_storage_errors
+from shared.network.transport.names import decode_name, is_safe
+from shared.network.transport.poller import PollTarget
+from shared.network.transport.remote import LazyRemote
 
 MTIME_RESOLUTION_NS: Final = 2_000_000_000
 """Coarsest time stamps of file systems in use."""

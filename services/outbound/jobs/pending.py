@@ -74,7 +74,9 @@ async def load_pending_items(connection: AsyncConnection, vpd: str, rows: int) -
     ]
 
 
-async def find_existing_items(connection: AsyncConnection, vpd: str, keys: Sequence[tuple[str, str]]) -> set[tuple[str, str]]:
+async def find_existing_items(
+    connection: AsyncConnection, vpd: str, keys: Sequence[tuple[str, str]]
+) -> set[tuple[str, str]]:
     """Return which of these (kind, ESR's key) the LMS holds and ESR still has."""
     values = {"vpd": vpd, "kind": [kind for kind, _ in keys], "key": [key for _, key in keys]}
     return {(row.kind, row.key) for row in await connection.execute(_KNOWN_ITEMS, values)}
@@ -100,7 +102,9 @@ async def save_item_results(
     )
     prefix = len(vpd) + 1
     await requeue_dependents(connection, vpd, [f"{row.event.kind}/{vpd}-{row.event.key}" for row, _, _ in ordered])
-    accepted_keys = [item.idnumber[prefix:] for _, item, _ in ordered if item is not None and item.kind == "organisation"]
+    accepted_keys = [
+        item.idnumber[prefix:] for _, item, _ in ordered if item is not None and item.kind == "organisation"
+    ]
     ended_keys = [row.event.key for row, _, _ in ordered if not row.event.active]
     if accepted_keys:
         await connection.execute(_REQUEUE_CHILDREN, {"vpd": vpd, "keys": accepted_keys})

@@ -8,15 +8,15 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
+from services.outbound.desired_state import desired_hierarchy_item, desired_jobs, ended_jobs
 from services.outbound.jobs import pending as due_jobs
-from services.outbound.jobs.pending import JobHolder, HierarchyRow, JobsRow, JobsResult
+from services.outbound.jobs.pending import HierarchyRow, JobHolder, JobsResult, JobsRow
 from services.outbound.lms import refusals
-from services.outbound.desired_state import ended_jobs, desired_hierarchy_item, desired_jobs
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import LmsBusyError
-from shared.lms.writer_port import OperationResult, HierarchyItem, JobAssignment, Jobs
+from shared.lms.writer_port import HierarchyItem, JobAssignment, Jobs, OperationResult
 
 NO_CAUSE: Final = events.Cause("", "", 0)
 _ENDED_STATES: Final = ("leaver", "out_of_scope", "unknown")
@@ -119,8 +119,21 @@ class JobSync:
             person_results = _results_for(row, to_remove, results)
             if person_results:
                 updated = replace(row, jobs=before.jobs)
-                removal = _build_result(updated, person_results, put=False, is_incomplete=before.outcome_unknown, desired=desired[row.person_id], contested=contested)
-                updates.append(replace(removal, refused=removal.refused or before.refused, reported_refusal=before.refused or row.refused))
+                removal = _build_result(
+                    updated,
+                    person_results,
+                    put=False,
+                    is_incomplete=before.outcome_unknown,
+                    desired=desired[row.person_id],
+                    contested=contested,
+                )
+                updates.append(
+                    replace(
+                        removal,
+                        refused=removal.refused or before.refused,
+                        reported_refusal=before.refused or row.refused,
+                    )
+                )
         await self._save_results(updates)
         return results
 
@@ -167,7 +180,14 @@ class JobSync:
         async with self._work.unit() as uow:
             for update in updates:
                 if update.refused:
-                    refusals.publish_refusal(uow, self._trust.vpd, f"jobs of {update.person_id}", update.revision, update.refused, update.reported_refusal)
+                    refusals.publish_refusal(
+                        uow,
+                        self._trust.vpd,
+                        f"jobs of {update.person_id}",
+                        update.revision,
+                        update.refused,
+                        update.reported_refusal,
+                    )
             await due_jobs.save_job_results(uow.connection, self._trust.vpd, updates)
             previous_codes = [update.reported_refusal for update in updates if update.moved and not update.refused]
             await self._followers.retry_resolved(uow.connection, previous_codes, self._work.clock.today())
@@ -241,7 +261,9 @@ def _build_result(
             if not put:
                 del jobs[job.idnumber]
     has_ended = row.closed or row.person.state in _ENDED_STATES
-    refers_to = () if has_ended else (*_dependencies(desired.values()), *(name for name in desired if name in contested))
+    refers_to = (
+        () if has_ended else (*_dependencies(desired.values()), *(name for name in desired if name in contested))
+    )
     if has_ended:  # requeue the people they managed, even if no end date had to be written
         moved = list(row.jobs.values())
     return JobsResult(

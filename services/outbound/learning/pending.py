@@ -50,7 +50,9 @@ async def load_pending_deliveries(connection: AsyncConnection, vpd: str, day: da
     return sorted(pending, key=lambda row: (not row.withdraw, row.kind))
 
 
-async def save_results(connection: AsyncConnection, vpd: str, results: Sequence[tuple[DeliveryRow, OperationResult]]) -> None:
+async def save_results(
+    connection: AsyncConnection, vpd: str, results: Sequence[tuple[DeliveryRow, OperationResult]]
+) -> None:
     """Store what the LMS accepted, as which kind, and what it refused. Unknown outcomes stay pending."""
     known = [(row, result) for row, result in results if result.status != "unknown"]
     await connection.execute(

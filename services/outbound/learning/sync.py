@@ -10,16 +10,16 @@ from typing import Final
 import msgspec
 
 from services.outbound.accounts import pending as due_accounts
+from services.outbound.desired_state import make_idnumber
 from services.outbound.learning import pending as due_learning
 from services.outbound.learning.pending import DeliveryRow
 from services.outbound.lms import refusals
-from services.outbound.desired_state import make_idnumber
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import LmsBusyError
-from shared.lms.writer_port import OperationResult, Certification, Evidence, Learning, SupportsWithdrawal
-from shared.tracing.tracer import TRACER
+from shared.lms.writer_port import Certification, Evidence, Learning, OperationResult, SupportsWithdrawal
+from shared.messaging.tracing.tracer import TRACER
 
 NO_CAUSE: Final = events.Cause("", "", 0)
 
@@ -40,13 +40,17 @@ class TrainingSync:
         """Do one batch; return how many."""
         async with self._work.reading() as connection:
             day = self._work.clock.today()
-            rows = await due_learning.load_pending_deliveries(connection, self._trust.vpd, day, self._trust.lms.learning_rows)
+            rows = await due_learning.load_pending_deliveries(
+                connection, self._trust.vpd, day, self._trust.lms.learning_rows
+            )
         unknown = 0
         for (withdraw, kind), group in groupby(rows, key=lambda row: row.step):
             members = list(group)
             started = time.time_ns()
             results = await (self._withdraw(kind, members) if withdraw else self._deliver(kind, members))
-            TRACER.record_operation(f"{'withdraw' if withdraw else 'deliver'} {kind}", map(self._trace, members), started)
+            TRACER.record_operation(
+                f"{'withdraw' if withdraw else 'deliver'} {kind}", map(self._trace, members), started
+            )
             if not withdraw and kind == "certification":
                 members, results = await self._fall_back_to_evidence(members, results)
             await self._save_results(members, results)
@@ -70,7 +74,9 @@ class TrainingSync:
             as_evidence = [replace(rows[index], kind="evidence") for index in expired]
             evidence_results = await self._deliver("evidence", as_evidence)
             by_index |= {
-                index: pair for index, pair in zip(expired, zip(as_evidence, evidence_results, strict=True), strict=True) if pair[1].is_successful
+                index: pair
+                for index, pair in zip(expired, zip(as_evidence, evidence_results, strict=True), strict=True)
+                if pair[1].is_successful
             }
         return [row for row, _ in by_index.values()], [result for _, result in by_index.values()]
 
@@ -101,7 +107,9 @@ class TrainingSync:
             await due_learning.save_results(uow.connection, vpd, list(zip(members, results, strict=True)))
             previous_codes = [row.refused for row, result in zip(members, results, strict=True) if result.is_successful]
             await self._followers.retry_resolved(uow.connection, previous_codes, self._work.clock.today())
-            missing_owners = [row.owner for row, result in zip(members, results, strict=True) if result.code == "unknown-account"]
+            missing_owners = [
+                row.owner for row, result in zip(members, results, strict=True) if result.code == "unknown-account"
+            ]
             if self._trust.lms.imports_accounts:
                 return  # the account is not imported yet; the import's result will requeue it
             # Tomorrow rather than now, or the two sync passes could trigger each other endlessly.

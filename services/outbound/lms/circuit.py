@@ -7,7 +7,7 @@ waits meanwhile and nothing is dead-lettered.
 from dataclasses import dataclass, replace
 from typing import Final
 
-from shared.backoff import compute_backoff
+from shared.common.backoff import compute_backoff
 
 INITIAL_BACKOFF_SECONDS: Final = 0.5
 MAX_BACKOFF_SECONDS: Final = 300.0

@@ -54,7 +54,9 @@ async def load(connection: AsyncConnection, vpds: Sequence[str]) -> dict[str, Lm
     return states
 
 
-async def acquire_lease(connection: AsyncConnection, vpd: str, holder_id: str, seconds: float) -> LmsConnectionState | None:
+async def acquire_lease(
+    connection: AsyncConnection, vpd: str, holder_id: str, seconds: float
+) -> LmsConnectionState | None:
     """Lease an LMS for ``seconds``. Return its previous state, or None if another process holds the lease."""
     previous = (await load(connection, [vpd]))[vpd]
     result = await connection.execute(_ACQUIRE, {"vpd": vpd, "keeper": holder_id, "seconds": seconds})

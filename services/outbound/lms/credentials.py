@@ -42,7 +42,10 @@ async def hash_credentials(credentials: bytes) -> str:
 
 async def verify_credentials(credentials: bytes, stored_hash: str) -> bool:
     """Whether a stored hash matches these credentials."""
-    return bool(stored_hash) and await asyncio.to_thread(_salted_hash, credentials, stored_hash.partition("$")[0]) == stored_hash
+    return (
+        bool(stored_hash)
+        and await asyncio.to_thread(_salted_hash, credentials, stored_hash.partition("$")[0]) == stored_hash
+    )
 
 
 @lru_cache(maxsize=1024)

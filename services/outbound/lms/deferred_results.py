@@ -43,7 +43,11 @@ class DeferredResultHandler:
                             vpd=self._vpd, cause=NO_CAUSE, subject=result.key, code=result.result.code
                         )
                         uow.emit(event, result.key, updated_row.revision, result.result.code)
-        created = [self._person_id(result) for result in results if result.kind == "account" and result.result.status == "applied"]
+        created = [
+            self._person_id(result)
+            for result in results
+            if result.kind == "account" and result.result.status == "applied"
+        ]
         if created:
             async with self._work.engine.begin() as connection:
                 await connection.execute(_CLEAR_NOT_FOUND, {"vpd": self._vpd, "people": sorted(created)})

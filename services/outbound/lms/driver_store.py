@@ -44,7 +44,9 @@ class DriverStateStorage:
 
     async def save(self, changed: StateEntries) -> None:
         """Save all changes in one transaction. A value of None deletes its entry."""
-        encoded = {key: msgspec.json.encode(value).decode() for key, value in sorted(changed.items()) if value is not None}
+        encoded = {
+            key: msgspec.json.encode(value).decode() for key, value in sorted(changed.items()) if value is not None
+        }
         entries: dict[str, Any] = {"key": list(encoded), "said": list(encoded.values())}
         async with self._engine.begin() as connection:
             await connection.execute(_UPSERT, self._scope | entries)

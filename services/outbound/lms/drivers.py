@@ -6,10 +6,10 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from shared.clock import Clock
+from shared.common.clock import Clock
 from shared.config import TrustConfig
 from shared.config.secret_file import create_secret_reader
-from shared.lms.contexts import WriterRecords, WriterContext
+from shared.lms.contexts import WriterContext, WriterRecords
 from shared.lms.registry import get_driver
 from shared.lms.throttle import RateLimitedTransport
 from shared.lms.writer_port import Accounts, Channel, Jobs, Learning

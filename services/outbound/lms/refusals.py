@@ -72,7 +72,12 @@ def publish_refusal(uow: UnitOfWork, vpd: str, subject: str, revision: int, code
 
 
 async def _requeue(
-    connection: AsyncConnection, vpd: str, part: SyncPart, *, sample_size: int | None = None, codes: list[str] | None = None
+    connection: AsyncConnection,
+    vpd: str,
+    part: SyncPart,
+    *,
+    sample_size: int | None = None,
+    codes: list[str] | None = None,
 ) -> None:
     await connection.execute(_REQUEUE[part], {"vpd": vpd, "some": sample_size, "codes": codes})
     if part == "jobs":

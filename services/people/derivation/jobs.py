@@ -22,7 +22,11 @@ def current_assignments(assignments: Sequence[AssignmentSlice], day: date) -> li
 
 def main_assignment(live: Sequence[AssignmentSlice], state: str) -> AssignmentSlice | None:
     """Return the main assignment: the one flagged primary, or else the latest to start (ESR's primary rule)."""
-    eligible = [assignment for assignment in live if (assignment.in_scope_application if state == "applicant" else assignment.employs)]
+    eligible = [
+        assignment
+        for assignment in live
+        if (assignment.in_scope_application if state == "applicant" else assignment.employs)
+    ]
     flagged = [assignment for assignment in eligible if assignment.is_primary]
     candidates = flagged if len(flagged) == 1 else eligible
     return max(candidates, key=lambda assignment: (assignment.effective_start, assignment.assignment_id), default=None)
@@ -35,7 +39,10 @@ def build_jobs(
     places: OrgUnits,
 ) -> tuple[Job, ...]:
     """Return an employee's active assignments as jobs, the main one first."""
-    employing = sorted((assignment for assignment in live if assignment.employs), key=lambda assignment: (assignment is not main, assignment.assignment_id))
+    employing = sorted(
+        (assignment for assignment in live if assignment.employs),
+        key=lambda assignment: (assignment is not main, assignment.assignment_id),
+    )
     return tuple(_build_job(assignment, assignment is main, assignments, places) for assignment in employing)
 
 
@@ -70,7 +77,9 @@ def build_post(assignment: AssignmentSlice, places: OrgUnits) -> Post:
     )
 
 
-def _build_job(assignment: AssignmentSlice, primary: bool, assignments: Sequence[AssignmentSlice], places: OrgUnits) -> Job:
+def _build_job(
+    assignment: AssignmentSlice, primary: bool, assignments: Sequence[AssignmentSlice], places: OrgUnits
+) -> Job:
     same = [other for other in assignments if other.assignment_id == assignment.assignment_id and other.of_employment]
     start = assignment.earliest_assignment_start or min(other.effective_start for other in same)
     end = assignment.assignment_end_date or max(other.effective_end for other in same if other.employs)

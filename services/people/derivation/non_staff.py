@@ -11,7 +11,9 @@ from shared import events
 from shared.facts import Fact
 
 
-def derive_non_staff(person_id: str, entry: NonStaff, facts: Sequence[Fact], day: date, places: OrgUnits) -> DerivedPerson:
+def derive_non_staff(
+    person_id: str, entry: NonStaff, facts: Sequence[Fact], day: date, places: OrgUnits
+) -> DerivedPerson:
     """Derive someone who is not in ESR. Like staff, they become a leaver after their last day."""
     days = {entry.start} | ({entry.end + timedelta(days=1)} if entry.end < END_OF_TIME else set())
     due = min((candidate for candidate in days if candidate > day), default=None)

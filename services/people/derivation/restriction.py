@@ -5,7 +5,7 @@ from typing import Final
 
 import msgspec
 
-from shared.config.people import PeopleSettings, AssignmentFilter
+from shared.config.people import AssignmentFilter, PeopleSettings
 
 
 class Post(msgspec.Struct, frozen=True, gc=False):

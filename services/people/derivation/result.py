@@ -39,7 +39,9 @@ class DerivedPerson(msgspec.Struct, frozen=True, gc=False):
 
 def latest_cause(stream: str, facts: Sequence[Fact], places: OrgUnits) -> events.Cause:
     """Return the newest source file of a person's facts or of their org units."""
-    unit_versions = [places[key].version for key in referenced_org_units(facts) if key in places] if stream == FEED_STREAM else []
+    unit_versions = (
+        [places[key].version for key in referenced_org_units(facts) if key in places] if stream == FEED_STREAM else []
+    )
     latest = max((newest(facts), *unit_versions), key=lambda version: version.order)
     return events.Cause(stream, latest.file, latest.file_no)
 

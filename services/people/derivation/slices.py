@@ -189,7 +189,9 @@ RecordT = TypeVar("RecordT", bound=msgspec.Struct)
 def parse_facts(facts: Iterable[Fact], entity: str, kind: type[RecordT]) -> list[RecordT]:
     """Parse the facts of one entity, omitting slices that ESR has dropped."""
     matching = [fact for fact in facts if fact.entity == entity]
-    return [msgspec.convert(fact.data, kind) for fact in matching if len(matching) == 1 or not _is_dropped(fact, matching)]
+    return [
+        msgspec.convert(fact.data, kind) for fact in matching if len(matching) == 1 or not _is_dropped(fact, matching)
+    ]
 
 
 def _is_dropped(slice_: Fact, others: Iterable[Fact]) -> bool:

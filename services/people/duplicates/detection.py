@@ -42,4 +42,6 @@ def _build_event(pair: pairs.Pair, causes: Mapping[PersonKey, events.Cause]) -> 
     vpd, person_id, other_id = pair.key
     known = [causes[key] for key in ((vpd, person_id), (vpd, other_id)) if key in causes]
     cause = max(known, key=lambda cause: cause.file_no)
-    return events.DuplicatePersonSuspected(vpd=vpd, cause=cause, person_id=person_id, other_person_id=other_id, agree=pair.agree)
+    return events.DuplicatePersonSuspected(
+        vpd=vpd, cause=cause, person_id=person_id, other_person_id=other_id, agree=pair.agree
+    )

@@ -90,7 +90,9 @@ async def save_agreements(connection: AsyncConnection, agreements: Mapping[PairK
     ]
 
 
-async def load_duplicate_groups(connection: AsyncConnection, people: Iterable[PersonKey]) -> dict[PersonKey, tuple[str, ...]]:
+async def load_duplicate_groups(
+    connection: AsyncConnection, people: Iterable[PersonKey]
+) -> dict[PersonKey, tuple[str, ...]]:
     """Return, for each person with confirmed duplicates, the person IDs of all their records."""
     groups: dict[PersonKey, set[str]] = {}
     for row in await connection.execute(_GROUPS, key_columns(people)):
@@ -142,7 +144,8 @@ def _candidate_sql(condition: str, precondition: str) -> str:
             SELECT f.owner FROM people.facts f WHERE f.vpd = s.vpd AND {condition} LIMIT {MAX_FACTS_SCANNED}
         ) f
     ) g CROSS JOIN LATERAL unnest(g.owners) AS o(owner)
-    WHERE {precondition} AND g.facts < {MAX_FACTS_SCANNED} AND cardinality(g.owners) <= {MAX_SHARED_RECORDS} AND o.owner <> s.person_id
+    WHERE {precondition} AND g.facts < {MAX_FACTS_SCANNED} AND cardinality(g.owners) <= {MAX_SHARED_RECORDS} AND
+        o.owner <> s.person_id
     """
 
 
@@ -153,12 +156,19 @@ _CANDIDATES: Final = text(
     "WITH said AS MATERIALIZED (SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), "
     "CAST(:ni_number AS text[]), CAST(:birth AS text[]), CAST(:name AS text[])) "
     "AS t(vpd, person_id, ni_number, birth, name))"
-    + " UNION ".join((
-        _candidate_sql("f.data ->> 'ni_number' = s.ni_number", "s.ni_number <> ''"),
-        _candidate_sql(f"{_SAME_BIRTH_DATE} AND {_SAME_NAME.format(column='last_name')}", "s.birth <> '' AND s.name <> ''"),
-        _candidate_sql(f"{_SAME_BIRTH_DATE} AND {_SAME_NAME.format(column='previous_last_name')}", "s.birth <> '' AND s.name <> ''"),
-    ))
-)  # fmt: skip
+    + " UNION ".join(
+        (
+            _candidate_sql("f.data ->> 'ni_number' = s.ni_number", "s.ni_number <> ''"),
+            _candidate_sql(
+                (f"{_SAME_BIRTH_DATE} AND {_SAME_NAME.format(column='last_name')}"), "s.birth <> '' AND s.name <> ''"
+            ),
+            _candidate_sql(
+                f"{_SAME_BIRTH_DATE} AND {_SAME_NAME.format(column='previous_last_name')}",
+                "s.birth <> '' AND s.name <> ''",
+            ),
+        )
+    )
+)
 
 _PAIRS_OF: Final = text("""
 SELECT d.vpd, d.person_id, d.other_person_id FROM people.duplicates d

@@ -19,8 +19,8 @@ from shared.codes import LmsCode
 from shared.db import locks
 from shared.errors import RecordError
 from shared.facts import Version
+from shared.formats.parsing.cell_errors import restore_whole_number
 from shared.records import Batch, Record
-from shared.saved.cell_errors import restore_whole_number
 
 _ENTITY: Final = "non_staff"
 _FIELD: Final = "reference"
@@ -106,7 +106,9 @@ def _fold(reference: str) -> str:
 
 async def _load_known(connection: AsyncConnection, list_records: Sequence[Record]) -> tuple[_KnownReferences, _Entries]:
     keys = sorted({(record.message.vpd, _fold(record.fields[_FIELD])) for record in list_records})
-    rows = await connection.execute(_SIMILAR_REFERENCES, {"vpd": [vpd for vpd, _ in keys], "folded": [spelling for _, spelling in keys]})
+    rows = await connection.execute(
+        _SIMILAR_REFERENCES, {"vpd": [vpd for vpd, _ in keys], "folded": [spelling for _, spelling in keys]}
+    )
     known: _KnownReferences = defaultdict(list)
     entries: _Entries = {}
     for row in rows:

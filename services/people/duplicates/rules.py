@@ -43,12 +43,16 @@ def build_identity(facts: Sequence[Fact], day: date) -> Identity:
         return Identity()
     if not people:
         birth = non_staff_entries[0].date_of_birth
-        return Identity("", birth.isoformat() if birth else "", frozenset({normalise_name(non_staff_entries[0].last_name)} - {""}))
+        return Identity(
+            "", birth.isoformat() if birth else "", frozenset({normalise_name(non_staff_entries[0].last_name)} - {""})
+        )
     begun = [record for record in people if record.effective_start <= day] or people[:1]
     latest = begun[-1]
     names = {normalise_name(record.last_name) for record in begun} | {normalise_name(latest.previous_last_name)}
     return Identity(
-        _normalise_ni_number(latest.ni_number), latest.date_of_birth.isoformat() if latest.date_of_birth else "", frozenset(names - {""})
+        _normalise_ni_number(latest.ni_number),
+        latest.date_of_birth.isoformat() if latest.date_of_birth else "",
+        frozenset(names - {""}),
     )
 
 

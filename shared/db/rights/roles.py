@@ -63,8 +63,8 @@ async def create_missing_roles(connection: AsyncConnection, roles: Roles, servic
 async def claim_roles(connection: AsyncConnection, requested: Roles | None, *, take_over: bool) -> Roles:
     """Make the roles this database's own, and take its rights away from those of a former prefix.
 
-    Without ``requested`` the database keeps the roles it has. Raises ConfigurationError, before changing anything, if the
-    roles belong to another database.
+    Without ``requested`` the database keeps the roles it has. Raises ConfigurationError, before changing anything, if
+    the roles belong to another database.
     """
     current = [Roles(prefix) for prefix in await connection.scalars(_PREFIXES) if _VALID_PREFIX.fullmatch(prefix)]
     roles = requested or next(iter(current), DEFAULT_ROLES)

@@ -90,6 +90,8 @@ def _verify_round_trip(location: str, names: FileNames, vpd_digits: int) -> None
         try:
             parsed = names.parse(names.spell(vpd, kind, day, seq))
         except (ValueError, LookupError, FileRefusedError) as error:
-            raise ConfigurationError(f"{location}: template and regex do not fit each other for kind {kind}.") from error
+            raise ConfigurationError(
+                f"{location}: template and regex do not fit each other for kind {kind}."
+            ) from error
         if (parsed.vpd, parsed.kind, parsed.date, parsed.seq) != (vpd, kind, day, seq):
             raise ConfigurationError(f"{location}: template and regex do not fit each other for kind {kind}.")

@@ -36,14 +36,18 @@ def read_kinds(
     return kinds, ignored
 
 
-def _read_kind(entry: Section, code: str, kinds_records: Section, routing: Section, records: Mapping[str, RecordLayout]) -> Kind:
+def _read_kind(
+    entry: Section, code: str, kinds_records: Section, routing: Section, records: Mapping[str, RecordLayout]
+) -> Kind:
     entry.only(_KIND_SETTINGS)
     types = kinds_records.texts(code, ())
     for name in types:
         if name not in records:
             raise ConfigurationError(f"{kinds_records.place}, {code}: unknown record {name}.")
         if records[name].code != name or name not in routing:
-            raise ConfigurationError(f"{kinds_records.place}, {code}: {name} has no entry in routing (none if it is not used).")
+            raise ConfigurationError(
+                f"{kinds_records.place}, {code}: {name} has no entry in routing (none if it is not used)."
+            )
     header, trailer = entry.text("header"), entry.text("trailer")
     _check_control_lines(entry.place, header, trailer, records)
     mode = cast("Mode", entry.one_of("mode", get_args(Mode)))
@@ -71,7 +75,11 @@ def _check_relations(location: str, kind: Kind, kinds: Mapping[str, Kind], recor
         raise ConfigurationError(f"{location}: confirms and confirmed_by do not fit each other.")
     if kind.seed is not None:
         full = kinds[kind.seed]
-        if kind.mode != "request" or full.mode != "full" or _header_width(records, kind) == _header_width(records, full):
+        if (
+            kind.mode != "request"
+            or full.mode != "full"
+            or _header_width(records, kind) == _header_width(records, full)
+        ):
             raise ConfigurationError(f"{location}: seed stands at a request and names a full kind with another header.")
 
 

@@ -20,9 +20,19 @@ _SINGLE_VALUE_SETTINGS = {"quoting": "none", "escaping": "none", "timezone": "Eu
 _WINDOWS_1252_REPLACEMENTS = {byte: bytes([byte]).decode("windows-1252", "replace") for byte in range(0x80, 0xA0)}
 _WINDOWS_1252_REPLACEMENTS |= dict.fromkeys((0x91, 0x92), "'")
 _SETTINGS = (
-    *_SINGLE_VALUE_SETTINGS, "encoding", "windows_signs", "delimiter", "header_row", "column_count", "line_ending", "blank_lines",
-    "date", "timestamp", "null_timestamp", "open_end_dates",
-)  # fmt: skip
+    *_SINGLE_VALUE_SETTINGS,
+    "encoding",
+    "windows_signs",
+    "delimiter",
+    "header_row",
+    "column_count",
+    "line_ending",
+    "blank_lines",
+    "date",
+    "timestamp",
+    "null_timestamp",
+    "open_end_dates",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,7 +93,9 @@ def read_syntax(section: Section) -> Syntax:
         timestamps=_read_time_format(section, "timestamp", has_time=True),
         null_timestamp=section.text("null_timestamp"),
         open_end_dates=section.texts("open_end_dates"),
-        signs=_WINDOWS_1252_REPLACEMENTS if section.one_of("windows_signs", ("read", "refuse"), "read") == "read" else {},
+        signs=_WINDOWS_1252_REPLACEMENTS
+        if section.one_of("windows_signs", ("read", "refuse"), "read") == "read"
+        else {},
     )
 
 

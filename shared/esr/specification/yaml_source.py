@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator
 from typing import Final, cast
 
 from shared.errors import ConfigurationError
-from shared.saved.yaml_reader import InvalidYamlError, read_yaml
+from shared.formats.parsing.yaml_reader import InvalidYamlError, read_yaml
 
 _FLAGS: Final = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
 _NUMBER: Final = re.compile(r"[-+]?[0-9]+(?:_[0-9]+)*", re.ASCII)

@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 
 from shared.codes import LmsCode
+from shared.lms.files.field_error import FieldError
 from shared.lms.files.subjects import GONE, HISTORY, STATUSES
 from shared.lms.files.values import RowParser
-from shared.lms.files.field_error import FieldError
 
 
 class StatusRowParser(RowParser):

@@ -6,13 +6,13 @@ from typing import Final
 
 from shared.codes import Code, LmsCode
 from shared.esr.faults import RecordCode
+from shared.formats.parsing.cell_errors import CELL_ERROR, restore_whole_number
+from shared.formats.parsing.code_pages import is_garbled_name
+from shared.formats.parsing.email_addresses import is_email_address
+from shared.formats.parsing.unicode import normalise_typography
+from shared.lms.files.field_error import MAX_FIELD_LENGTH, FieldError
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.times import create_date_parsers
-from shared.lms.files.field_error import MAX_FIELD_LENGTH, FieldError
-from shared.saved.email_addresses import is_email_address
-from shared.saved.code_pages import is_garbled_name
-from shared.saved.cell_errors import CELL_ERROR, restore_whole_number
-from shared.saved.unicode import normalise_typography
 
 KINDS: Final = frozenset({"volunteer", "student", "bank", "honorary", "other"})
 ACTIONS: Final = frozenset({"put", "remove"})
@@ -43,10 +43,16 @@ class NonStaffRowParser:
 
         ``action`` is always set in the result. Dates are ISO.
         """
-        fields = {name: text for name, value in values.items() if (text := normalise_typography(value.strip()))} | self._fixed
+        fields = {
+            name: text for name, value in values.items() if (text := normalise_typography(value.strip()))
+        } | self._fixed
         errors = [self._field_error(RecordCode.R106, name) for name, value in fields.items() if "\0" in value]
-        errors += [self._field_error(LmsCode.L104, name) for name, value in fields.items() if len(value) > MAX_FIELD_LENGTH]
-        errors += [self._field_error(LmsCode.L109, name) for name, value in fields.items() if CELL_ERROR.fullmatch(value)]
+        errors += [
+            self._field_error(LmsCode.L104, name) for name, value in fields.items() if len(value) > MAX_FIELD_LENGTH
+        ]
+        errors += [
+            self._field_error(LmsCode.L109, name) for name, value in fields.items() if CELL_ERROR.fullmatch(value)
+        ]
         for name in ("action", "kind"):
             fields[name] = fields.get(name, "").lower()
         fields["action"] = fields["action"] or "put"
@@ -60,7 +66,9 @@ class NonStaffRowParser:
         errors += [self._field_error(LmsCode.L101, name) for name in required if name not in fields]
         if fields["action"] == "put" and "first_name" not in fields:
             errors.append(self._field_error(RecordCode.R114, "first_name"))
-        errors += [self._field_error(LmsCode.L303, name) for name in _NAME_FIELDS if is_garbled_name(fields.get(name, ""))]
+        errors += [
+            self._field_error(LmsCode.L303, name) for name in _NAME_FIELDS if is_garbled_name(fields.get(name, ""))
+        ]
         return fields, errors
 
     def _validate_values(self, fields: dict[str, str]) -> list[FieldError]:

@@ -31,7 +31,8 @@ def read_formats(times: Section, name: str) -> tuple[str, ...]:
     for pattern in formats:
         if pattern != ISO and not _is_full_date_pattern(pattern):
             raise ConfigurationError(
-                f"{times.place}, {name}: {pattern!r} is neither iso nor a pattern of %a %A %d %m %y %Y %b %B %H %I %M %S "
+                f"{times.place}, {name}: {pattern!r} is neither iso nor a pattern of %a %A %d %m %y %Y %b %B %H %I %M "
+                "%S "
                 "%p that tells a whole date."
             )
     if not formats:

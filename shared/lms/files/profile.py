@@ -14,11 +14,11 @@ from zoneinfo import ZoneInfo
 
 from shared.errors import ConfigurationError
 from shared.esr.specification.yaml_source import Section, parse_yaml
-from shared.file_snapshot import read_snapshot_or_file
-from shared.lms.files.patterns import read_formats, has_month_first, read_time_zone
+from shared.formats.file_snapshot import read_snapshot_or_file
+from shared.formats.parsing.headings import ExtraColumnPolicy, Heading, Headings
+from shared.formats.parsing.text import NotTextError
+from shared.lms.files.patterns import has_month_first, read_formats, read_time_zone
 from shared.lms.files.subjects import HISTORY, STATUSES, SUBJECTS, Subject
-from shared.saved.headings import ExtraColumnPolicy, Heading, Headings
-from shared.saved.text import NotTextError
 
 NATIVE_PROFILE_NAME: Final = "esrbridge-completions"
 """The name of the profile for the bridge's own format."""
@@ -90,7 +90,11 @@ class LmsProfile:
     @property
     def headings(self) -> Headings:
         """The columns that its files have."""
-        columns = [Heading(column.header, column.needed != "nothing", column.aliases) for column in self.fields if column.header]
+        columns = [
+            Heading(column.header, column.needed != "nothing", column.aliases)
+            for column in self.fields
+            if column.header
+        ]
         return Headings(tuple(columns), self.further_columns)
 
     @property
@@ -168,7 +172,9 @@ def _load_source(name_or_path: str | Path) -> Section:
     if not _is_path(name_or_path):
         known = _read_built_in_profiles()
         if name_or_path not in known:
-            raise ConfigurationError(f"{location} is not built in; known are {', '.join(sorted(known))}. Or give a file.")
+            raise ConfigurationError(
+                f"{location} is not built in; known are {', '.join(sorted(known))}. Or give a file."
+            )
         return parse_yaml(known[str(name_or_path)], location)
     try:
         text = read_snapshot_or_file(name_or_path)
@@ -258,7 +264,9 @@ def _read_delimiter_and_quote(file: Section) -> tuple[str, str]:
     delimiter, quote = file.text("delimiter", ","), file.text("quote", '"')
     quote = "" if quote == "none" else quote
     for character in (delimiter, quote):
-        if character and (len(character) != 1 or not character.isascii() or character in "\r\n\0" or character.isalnum()):
+        if character and (
+            len(character) != 1 or not character.isascii() or character in "\r\n\0" or character.isalnum()
+        ):
             raise ConfigurationError(f"{file.place}: delimiter and quote must each be one sign; quote may be none.")
     if delimiter == quote:
         raise ConfigurationError(f"{file.place}: delimiter and quote must differ.")

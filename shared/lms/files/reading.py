@@ -8,15 +8,15 @@ import msgspec
 
 from shared.codes import LmsCode, MessageCode
 from shared.esr.faults import Fault
+from shared.formats.parsing.rows import Row, UnreadableFileError
+from shared.formats.parsing.tables import open_table
 from shared.lms.files.certifications import CertificationRowParser, StatusRowParser
 from shared.lms.files.non_staff import NonStaffRowParser
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.subjects import SUBJECTS
 from shared.lms.files.values import RowParser, derived_reference
-from shared.saved.rows import Row, UnreadableFileError
-from shared.saved.tables import open_table
 
-__all__ = ["Completion", "RowParser", "derived_reference", "read_completions", "create_row_parser"]
+__all__ = ["Completion", "RowParser", "create_row_parser", "derived_reference", "read_completions"]
 
 
 class Completion(msgspec.Struct, frozen=True):
@@ -62,7 +62,9 @@ def read_completions(
     parser = create_row_parser(profile, vpd, today)
     with path.open("rb") as file:
         table = open_table(file, profile.headings, profile)
-        column_indexes = [(field.name, table.columns[field.header]) for field in profile.fields if field.header in table.columns]
+        column_indexes = [
+            (field.name, table.columns[field.header]) for field in profile.fields if field.header in table.columns
+        ]
         for number, row in enumerate(table.rows(offset, line), start=position + 1):
             if len(row.cells) != table.width:
                 raise UnreadableFileError(LmsCode.L003, row.line)
@@ -70,7 +72,11 @@ def read_completions(
 
 
 def _parse_row(
-    parser: RowParser | NonStaffRowParser, profile: LmsProfile, column_indexes: list[tuple[str, int]], row: Row, position: int
+    parser: RowParser | NonStaffRowParser,
+    profile: LmsProfile,
+    column_indexes: list[tuple[str, int]],
+    row: Row,
+    position: int,
 ) -> Completion:
     values = {name: row.cells[index] for name, index in column_indexes}
     filter_field = profile.ignore_rows_without
@@ -83,6 +89,10 @@ def _parse_row(
         fault = Fault(MessageCode.UNEXPECTED, row.line, None, text)
         raw_fields = {name: value for name, value in values.items() if value}
         return Completion(row.line, row.last_line, row.offset, position, raw_fields, (fault,))
-    faults = tuple([Fault(field_error.code, row.line, field_error.field, field_error.text) for field_error in errors]) if errors else ()
+    faults = (
+        tuple([Fault(field_error.code, row.line, field_error.field, field_error.text) for field_error in errors])
+        if errors
+        else ()
+    )
     ignored = "status" not in fields and not faults and profile.subject.record == "certification"
     return Completion(row.line, row.last_line, row.offset, position, fields, faults, ignored=ignored)

@@ -6,10 +6,10 @@ from typing import Final
 
 import msgspec
 
-from shared.clock import LONDON
+from shared.common.clock import LONDON
+from shared.formats.parsing.dates import parse_datetime
 from shared.lms.files.patterns import ISO
 from shared.lms.files.profile import LmsProfile
-from shared.saved.dates import parse_datetime
 
 _MAX_CACHE_ENTRIES: Final = 20_000
 """Cache size. Most rows repeat the same few dates, and parsing them is the costliest step."""

@@ -8,14 +8,14 @@ from datetime import datetime
 from pathlib import Path
 from typing import Final, Literal
 
-from shared.clock import LONDON
 from shared.codes import LmsCode
+from shared.common.clock import LONDON
 from shared.esr.faults import Fault, FaultList
+from shared.formats.parsing.dates import MonthFirstDetector
+from shared.formats.parsing.rows import UnreadableFileError
+from shared.formats.parsing.tables import Table, open_table
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.reading import read_completions
-from shared.saved.dates import MonthFirstDetector
-from shared.saved.rows import UnreadableFileError
-from shared.saved.tables import Table, open_table
 
 MAX_LISTED_ERRORS: Final = 1_000
 """How many faults ``validate_lms_file`` lists; all are counted."""

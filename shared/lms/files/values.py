@@ -7,13 +7,13 @@ from typing import Final
 
 from shared.codes import Code, LmsCode
 from shared.esr.faults import RecordCode
+from shared.formats.parsing.cell_errors import CELL_ERROR, restore_whole_number
+from shared.formats.parsing.unicode import normalise_typography
+from shared.lms.files.field_error import MAX_FIELD_LENGTH, FieldError
 from shared.lms.files.plausible import find_impossible_date
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.subjects import MANDATORY, WITHDRAWN
 from shared.lms.files.times import create_date_parsers
-from shared.lms.files.field_error import MAX_FIELD_LENGTH, FieldError
-from shared.saved.cell_errors import CELL_ERROR, restore_whole_number
-from shared.saved.unicode import normalise_typography
 
 _WITHDRAWN_VALUES: Final = {"yes": "yes", "true": "yes", "1": "yes", "no": "", "false": "", "0": ""}
 """Accepted values of ``withdrawn``, in any case. The field is dropped if the completion is not withdrawn."""

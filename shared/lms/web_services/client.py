@@ -96,7 +96,8 @@ class MoodleClient:
         body = urlencode(form, encoding="utf-8").encode()
         if len(form) > self.variables or len(body) > MAX_FORM_BYTES:
             raise LmsMisconfiguredError(
-                f"A form of {len(form) - FIXED_VARIABLE_COUNT} variables for {function} is too long to be read whole; it was not sent."
+                f"A form of {len(form) - FIXED_VARIABLE_COUNT} variables for {function} is too long to be read whole; "
+                "it was not sent."
             )
         try:
             response = await self._client.post(self._url, content=body, headers=_FORM_HEADERS)

@@ -20,7 +20,12 @@ def open_moodle(folder):
     site = create_moodle_site(folder / "moodle.sqlite")
     (folder / "token").write_text(TOKEN)
     with served(moodle_http.create_app(site)) as url:
-        lms = {"driver": "moodle-rest", "url": url, "token_file": folder / "token", "moodle": {"known_user": KNOWN_USER_IDNUMBER}}
+        lms = {
+            "driver": "moodle-rest",
+            "url": url,
+            "token_file": folder / "token",
+            "moodle": {"known_user": KNOWN_USER_IDNUMBER},
+        }
         yield lms, site.accounts
 
 

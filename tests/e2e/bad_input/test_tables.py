@@ -7,8 +7,8 @@ import pytest
 from sqlalchemy.exc import OperationalError
 
 from services.ingest.non_staff.files import NonStaffFileSource
-from services.outbound.towards_esr.commands import list_open_cases
-from shared.answers.descriptions import describe_code
+from services.outbound.to_esr.commands import list_open_cases
+from shared.contracts.confirmation_codes.descriptions import describe_code
 from shared.errors import StorageUnavailableError
 from tests.e2e import feed, story
 from tests.e2e.trusts import LMS, act, later, open_trust, status

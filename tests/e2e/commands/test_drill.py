@@ -13,9 +13,20 @@ import pytest
 from typer import Exit
 
 from esrbridge.drill.__main__ import drill
-from esrbridge.drill.exercise import INCIDENT_COUNT, KINDS, IncidentSelection, Terminal, begin, check, load_selection, render_task_sheet, print_verdicts, solve
-from esrbridge.drill.incidents import Verdict
 from esrbridge.drill.dead_letters import PoisonRecord
+from esrbridge.drill.exercise import (
+    INCIDENT_COUNT,
+    KINDS,
+    IncidentSelection,
+    Terminal,
+    begin,
+    check,
+    load_selection,
+    print_verdicts,
+    render_task_sheet,
+    solve,
+)
+from esrbridge.drill.incidents import Verdict
 from esrbridge.drill.stage import NOW, DrillTrust
 from esrbridge.embedded import Bridge
 from esrbridge.once import clock_at, with_bridge

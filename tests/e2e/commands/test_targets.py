@@ -10,7 +10,7 @@ from sqlalchemy import select
 
 from esrbridge.tables import with_tables
 from services.console.schema import AUDIT_EVENTS
-from shared.clock import SystemClock
+from shared.common.clock import SystemClock
 from tests.support.cli import run_cli
 from tests.support.embedded import keep_database_running
 

@@ -15,8 +15,8 @@ import asyncpg
 import yaml
 
 from esrbridge.embedded import as_role
-from shared import outcomes
 from shared.accounting import Fate, LineFate
+from shared.contracts import outcomes
 from shared.errors import TransientError
 from shared.messaging.message import Message, derived_id
 from shared.messaging.rabbitmq import RabbitBroker

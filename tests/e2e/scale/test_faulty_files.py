@@ -18,7 +18,7 @@ from sqlalchemy import text
 
 from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.reports.report import collect_report
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import BridgeConfig, FileCalendar, TrustConfig
 from shared.esr.faults import FileCode
 from tests.e2e.scale.faulty_files import DEADLY, FAULTS, HARMLESS, QUARANTINED, ROUNDS, START, Delivery, series

@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from services.ingest.splitting.splitter import CHUNK_RECORDS, MAX_RECORDS_PER_TURN
 from services.ingest.splitting.pipeline import MAX_UNCONFIRMED_CHUNKS
+from services.ingest.splitting.splitter import CHUNK_RECORDS, MAX_RECORDS_PER_TURN
 from shared.accounting import Fate
 from shared.messaging.message import derived_id
 from shared.messaging.rabbitmq import RabbitBroker
@@ -73,7 +73,9 @@ async def test_a_split_that_is_killed_at_any_moment_loses_nothing_and_counts_not
     odd = {number + 1 for number in FAULTY | UNKNOWN}  # one line further down: the header comes first
     assert set(working.ids) == set(range(2, RECORDS + 2)) - odd
     assert {line: {derived_id(VPD, full_name(VPD), NUMBER, line)} for line in working.ids} == working.ids
-    assert working.taken - len(working.ids) <= KILLS * (MAX_RECORDS_PER_TURN + (MAX_UNCONFIRMED_CHUNKS + 1) * CHUNK_RECORDS), "a death costs one turn at most"
+    assert working.taken - len(working.ids) <= KILLS * (
+        MAX_RECORDS_PER_TURN + (MAX_UNCONFIRMED_CHUNKS + 1) * CHUNK_RECORDS
+    ), "a death costs one turn at most"
 
     fates = {Fate(int(fate)): number for fate, number in json.loads(str(row["fates"])).items()}
     assert fates == {

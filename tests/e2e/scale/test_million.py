@@ -14,7 +14,7 @@ from esrbridge.embedded import open_bridge
 from esrbridge.reports.report import collect_report
 from services.console import store as console
 from shared.accounting import Fate
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import BridgeConfig, TrustConfig
 from tests.e2e.scale.files import NOW, full_name, location, put_full
 

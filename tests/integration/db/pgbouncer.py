@@ -14,7 +14,7 @@ from sqlalchemy.engine import make_url
 
 from esrbridge.local.processes import free_ports
 from esrbridge.local.wheel import server_account
-from tests.integration.transport.servers import make_authority
+from tests.integration.network.transport.servers import make_authority
 from tests.support.prerequisites import require_program
 from tests.support.waiting import TIMEOUT_SECONDS, wait_for_port
 

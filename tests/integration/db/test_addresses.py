@@ -10,10 +10,10 @@ from sqlalchemy.engine import make_url
 
 from esrbridge.embedded import as_role
 from esrbridge.local.processes import free_ports
-from shared.db.url import parse_database_url
+from shared.common.transient_errors import get_error_code
 from shared.db.engine import make_engine
+from shared.db.url import parse_database_url
 from shared.errors import ConfigurationError
-from shared.transient_errors import get_error_code
 from tests.integration.db.pgbouncer import pgbouncer
 
 

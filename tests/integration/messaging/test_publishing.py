@@ -14,7 +14,7 @@ from pamqp.base import Frame
 from shared.errors import BrokerRefusedError, BrokerUnavailableError, UnroutableError
 from shared.messaging import rabbitmq
 from shared.messaging.message import Message
-from shared.messaging.rabbit_publisher import MAX_WINDOWS_IN_FLIGHT, MAX_WINDOW_MESSAGES, Publisher
+from shared.messaging.rabbit_publisher import MAX_WINDOW_MESSAGES, MAX_WINDOWS_IN_FLIGHT, Publisher
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import Topology
 from tests.integration.faulty_network import Network

@@ -295,7 +295,9 @@ async def test_a_broker_short_of_memory_blocks_publishers_up_to_their_deadline_a
 async def test_a_publisher_blocked_in_the_middle_of_its_windows_goes_on_when_the_broker_has_memory_again(
     rabbitmq_server: LocalRabbitMQ, broker: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(rabbit_link, "TIMEOUT_SECONDS", 300.0)  # on a busy machine rabbitmqctl alone may take half a minute
+    monkeypatch.setattr(
+        rabbit_link, "TIMEOUT_SECONDS", 300.0
+    )  # on a busy machine rabbitmqctl alone may take half a minute
     dead = f"{people(queues)}.dead-letters"
     try:
         await asyncio.to_thread(rabbitmq_server.control, "set_vm_memory_high_watermark", "absolute", "1")

@@ -12,9 +12,7 @@ from aio_pika.exceptions import ChannelNotFoundEntity
 
 from esrbridge.local import LocalRabbitMQ
 from shared.errors import BrokerUnavailableError, MessageTooLargeError
-from shared.messaging import rabbit_declare
-from shared.messaging import rabbit_legacy_queues
-from shared.messaging import rabbit_link
+from shared.messaging import rabbit_declare, rabbit_legacy_queues, rabbit_link
 from shared.messaging.message import Message
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import DEAD, Topology
@@ -122,7 +120,9 @@ async def test_former_letters_that_cannot_be_published_are_not_taken_out_again_a
         for _ in range(30):
             assert not await broker.carry_over()
     assert len(taken) == 1
-    monkeypatch.setattr(rabbit_legacy_queues, "monotonic", lambda: time.monotonic() + rabbit_legacy_queues.INITIAL_BACKOFF_SECONDS)
+    monkeypatch.setattr(
+        rabbit_legacy_queues, "monotonic", lambda: time.monotonic() + rabbit_legacy_queues.INITIAL_BACKOFF_SECONDS
+    )
     await carried_over(broker)
     assert len(await drain(broker, queues.queues[0].dead, 700)) == 700
 

@@ -14,10 +14,10 @@ from services.competency.compliance import reports
 from services.competency.compliance.reports import ComplianceScope
 from services.competency.handlers import CompetencyHandlers
 from shared import events, records
-from shared.choices import ComplianceGrouping, ComplianceStatus
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
+from shared.contracts.choices import ComplianceGrouping, ComplianceStatus
 from shared.db.engine import TrustReader, make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker

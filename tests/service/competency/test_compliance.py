@@ -272,7 +272,9 @@ async def test_an_upgrade_takes_over_who_is_known_and_works_out_what_they_hold(
         await rig.take(achieved("1", FIRE, "2026-01-01", "2028-01-01"), achieved("2", FIRE, "2026-01-01"))
         admin = make_engine(database, name="test")
         async with admin.begin() as connection:
-            await connection.run_sync(lambda one: command.downgrade(build_alembic_config("competency", one), "competency_0002"))
+            await connection.run_sync(
+                lambda one: command.downgrade(build_alembic_config("competency", one), "competency_0002")
+            )
         await migrate(admin, passwords, ["competency"])
         await admin.dispose()
         assert await rig.stands() == ["1 Fire safety: never"]

@@ -60,7 +60,10 @@ async def test_figures_and_lists_are_told_as_json_csv_or_a_sheet_as_asked(serve:
         plain = (await ask("?by=organisation")).json()
         assert (plain["total"]["people"], plain["total"]["required"], plain["total"]["never"]) == (2, 22, 22)
         assert [row["name"] for row in plain["rows"]] == [NAME, "Ward 2"]
-        for asked in (("?by=organisation&format=csv", ""), ("?by=organisation", f"image/png, {MEDIA_TYPES['csv']};q=0.9")):
+        for asked in (
+            ("?by=organisation&format=csv", ""),
+            ("?by=organisation", f"image/png, {MEDIA_TYPES['csv']};q=0.9"),
+        ):
             answer = await ask(*asked)
             assert answer.headers["content-type"].startswith("text/csv")
             read = list(csv.DictReader(io.StringIO(answer.text)))

@@ -10,9 +10,9 @@ import pytest
 from sqlalchemy import text
 
 from services.competency.compliance import reports
-from shared.cstf import SUBJECTS
 from shared.db.engine import make_engine
 from shared.events import Person
+from shared.formats.cstf import SUBJECTS
 from tests.service.competency.compliance_rig import (
     DAY,
     FIRE,

@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from shared.config import load_config
-from shared.config.mappings import mappings_from_yaml, mappings_from_config
+from shared.config.mappings import mappings_from_config, mappings_from_yaml
 from tests.e2e import story
 from tests.service.conftest import Serve
 from tests.support.cli import run_cli

@@ -23,7 +23,9 @@ async def listed(rig: Rig, *names: str) -> None:
 
 async def missing(rig: Rig) -> list[tuple[str, int]]:
     async with rig.reader.trust(VPD) as connection:
-        return [(one["competence_id"] or one["name"], one["people"]) for one in await queue.list_unmapped(connection, VPD)]
+        return [
+            (one["competence_id"] or one["name"], one["people"]) for one in await queue.list_unmapped(connection, VPD)
+        ]
 
 
 async def test_mapped_training_that_has_run_out_is_not_told_as_unmapped(

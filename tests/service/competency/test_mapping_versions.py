@@ -15,7 +15,7 @@ from services.competency import queue, store, views
 from services.competency.handlers import CompetencyHandlers
 from services.competency.mappings import versions
 from shared import events, records
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.config.mappings import MappingSet, mappings_from_json
 from shared.db.engine import TrustReader, make_engine
@@ -33,7 +33,9 @@ NAMES = {
     COOKING: "999|LOCAL|Cooking|",
 }
 CONFIGURED = [{"competence_id": FIRE, "certification": "FIRE"}]
-BOTH = mappings_from_json({"mappings": [*CONFIGURED, {"competence_id": SAFE, "certification": "SGA"}], "for_esr": [FIRE]})
+BOTH = mappings_from_json(
+    {"mappings": [*CONFIGURED, {"competence_id": SAFE, "certification": "SGA"}], "for_esr": [FIRE]}
+)
 
 Said = tuple[str, dict[str, str]]
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from services.competency import queue, views
-from services.competency.uploads.verifier import REPORT_GRACE_PERIOD, MAX_WRITE_ATTEMPTS
+from services.competency.uploads.verifier import MAX_WRITE_ATTEMPTS, REPORT_GRACE_PERIOD
 from shared import events
 from tests.service.competency.test_comparison import hear
 from tests.service.competency.test_mapping_versions import VPD, Rig, Said, rigged

@@ -17,7 +17,7 @@ from services.confirmations.ledger import stats
 from services.confirmations.monitor import ConfirmationMonitor
 from shared import events, records
 from shared.accounting import Fate
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import TrustConfig
 from shared.db.engine import TrustReader, make_engine
 from shared.db.ledger import OutcomeLedger
@@ -207,7 +207,17 @@ async def rigged(
         for _ in range(replicas):
             work = UnitOfWorkFactory("confirmations", engine, broker, clock)
             handlers = ConfirmationHandlers(work, {VPD: detail})
-            rigs.append(Rig(handlers, ConfirmationMonitor(work, [config]), work, clock, TrustReader(engine, "confirmations"), told, dead))
+            rigs.append(
+                Rig(
+                    handlers,
+                    ConfirmationMonitor(work, [config]),
+                    work,
+                    clock,
+                    TrustReader(engine, "confirmations"),
+                    told,
+                    dead,
+                )
+            )
         yield rigs
     finally:
         await engine.dispose()

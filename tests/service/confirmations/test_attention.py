@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 
 from services.confirmations.ledger import attention
-from shared.attention.issues import IssueKind
 from shared.config import TrustConfig
+from shared.contracts.issues import IssueKind
 from tests.service.confirmations.rig import VPD, Rig, answer, complete, head, rigged, sent
 
 

@@ -78,7 +78,11 @@ def shuffled(files: Sequence[Sequence[Message]], dice: random.Random) -> list[Me
 
 
 async def played(
-    database: str, passwords: Mapping[str, str], detail: ConfirmationDetail, said: Sequence[Message], dice: random.Random | None
+    database: str,
+    passwords: Mapping[str, str],
+    detail: ConfirmationDetail,
+    said: Sequence[Message],
+    dice: random.Random | None,
 ) -> dict[str, Any]:
     async with rigged(database, passwords, detail=detail, replicas=2) as rigs:
         first = rigs[0]

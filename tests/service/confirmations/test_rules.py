@@ -264,7 +264,7 @@ async def test_a_file_that_failed_refuses_what_has_no_answer_of_its_own(rig: Rig
 
 
 async def test_a_large_file_that_failed_is_refused_in_parts_and_to_the_last_item(rig: Rig, monkeypatch: Any) -> None:
-    monkeypatch.setattr("services.confirmations.settling.matcher.IMPLIED_BATCH_SIZE", 3)
+    monkeypatch.setattr("services.confirmations.matching.matcher.IMPLIED_BATCH_SIZE", 3)
     await rig.together([sent(f"R{one}", one) for one in range(1, 11)])
     await rig.hear(head(status="FAIL", message_code="F010"))
     assert set((await rig.items()).values()) == {("rejected", "F010")}
@@ -275,7 +275,7 @@ async def test_a_large_file_that_failed_is_refused_in_parts_and_to_the_last_item
 async def test_answers_that_waited_for_a_missing_line_are_settled_in_parts_to_the_last(
     rig: Rig, monkeypatch: Any
 ) -> None:
-    monkeypatch.setattr("services.confirmations.settling.attribution.MAX_LINES_PER_TRANSACTION", 3)
+    monkeypatch.setattr("services.confirmations.matching.attribution.MAX_LINES_PER_TRANSACTION", 3)
     await rig.together([sent(f"R{one}", one) for one in range(1, 11)])
     await rig.hear(head(records_success="10"))
     await rig.together([answer(f"R{one}", 3 + one, position=one) for one in range(1, 11)])
@@ -327,7 +327,9 @@ async def test_a_record_that_can_never_be_read_is_given_up_alone(rig: Rig) -> No
 # --- profiles that list less ------------------------------------------------------------------------------------
 
 
-async def told_with(detail: ConfirmationDetail, database: str, passwords: Mapping[str, str], *said: Any) -> tuple[Any, Any]:
+async def told_with(
+    detail: ConfirmationDetail, database: str, passwords: Mapping[str, str], *said: Any
+) -> tuple[Any, Any]:
     async with rigged(database, passwords, detail=detail) as (rig,):
         await rig.hear(sent("R1"), sent("R2", 2), *said)
         await rig.look()

@@ -8,9 +8,9 @@ import httpx2
 from fastapi import FastAPI, HTTPException
 
 from esrbridge.embedded import as_role
-from services.console.notices.notifier import Notifier
+from services.console.notifications.notifier import Notifier
 from services.console.peers import SERVICES as PEERS
-from shared.clock import LONDON, FixedClock
+from shared.common.clock import LONDON, FixedClock
 from shared.config import BridgeConfig
 from shared.contracts.confirmations import NightTotals
 from shared.contracts.ingest import FileSummary

@@ -7,10 +7,10 @@ import pytest
 import yaml
 
 from services.console import attention
-from services.console.needs import acknowledgements
-from services.console.notices import store
-from services.console.notices.notifier import Notifier
-from shared.metrics.snapshot import ACKNOWLEDGED
+from services.console.issues import acknowledgements
+from services.console.notifications import store
+from services.console.notifications.notifier import Notifier
+from shared.common.metrics.snapshot import ACKNOWLEDGED
 from tests.e2e import story
 from tests.service.console.web.rig import NOON, web
 from tests.support.cli import run_cli

@@ -7,7 +7,7 @@ import httpx2
 from fastapi import FastAPI
 
 from services.console import attention
-from services.console.needs.api import make_attention_router
+from services.console.issues.api import make_attention_router
 from tests.service.console.web.rig import web
 
 LATE = {"vpd": "991", "what": "file-late", "code": "", "number": 1, "since": None}

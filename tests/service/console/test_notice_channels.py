@@ -80,7 +80,9 @@ async def test_oauth_fetches_a_token_reuses_it_and_renews_a_revoked_one(rig, tls
         provider.status = 401
         assert (await rig.desk.test_channels("991"))[0]["reason"] == "the OAuth2 token endpoint answered 401"
         provider.status, provider.response = 200, ["odd"]
-        assert (await rig.desk.test_channels("991"))[0]["reason"] == "the OAuth2 token endpoint returned no access token"
+        assert (await rig.desk.test_channels("991"))[0][
+            "reason"
+        ] == "the OAuth2 token endpoint returned no access token"
 
 
 async def test_every_channel_trusts_the_installations_authority_and_names_an_untrusted_certificate(
@@ -96,7 +98,9 @@ async def test_every_channel_trusts_the_installations_authority_and_names_an_unt
         assert [result["reason"] for result in await rig.desk.test_channels("991")] == [""] * 3
         assert (len(mailbox.mails), len(receiver.requests)) == (1, 2)
         monkeypatch.delenv("ESRBRIDGE_CA_FILE")
-        assert ["certificate not trusted" in result["reason"] for result in await rig.desk.test_channels("991")] == [True] * 3
+        assert ["certificate not trusted" in result["reason"] for result in await rig.desk.test_channels("991")] == [
+            True
+        ] * 3
 
 
 async def test_webhooks_and_chat_go_through_the_proxy(rig, write_secret, monkeypatch):

@@ -18,7 +18,7 @@ def format_series(vpd):
 async def test_failing_channels_show_in_metrics_and_the_needs_list_until_a_test_succeeds(
     module_database, passwords, rabbitmq_url, tmp_path, monkeypatch
 ):
-    monkeypatch.setattr("shared.service.metrics_collector.COLLECT_INTERVAL_SECONDS", 0)
+    monkeypatch.setattr("shared.platform.service.metrics_collector.COLLECT_INTERVAL_SECONDS", 0)
     with run_mail_server() as mailbox, run_receiver() as other_services:
         mailbox.replies = dict.fromkeys((BAD, HOST), "550 no such user")
         console = {

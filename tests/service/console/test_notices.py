@@ -5,9 +5,9 @@ from datetime import timedelta
 
 import pytest
 
-from services.console.needs.acknowledgements import acknowledge
-from services.console.notices.health import failing_channels
-from shared.attention.issues import Issue, IssueKind
+from services.console.issues.acknowledgements import acknowledge
+from services.console.notifications.health import failing_channels
+from shared.contracts.issues import Issue, IssueKind
 from tests.service.console.notice_rig import MORNING, issue, open_rig
 from tests.support.notifications import run_mail_server, run_receiver
 from tests.support.waiting import eventually
@@ -152,7 +152,7 @@ async def test_a_hanging_channel_delays_no_other_and_no_replica_repeats_it(rig, 
 
 
 async def test_a_delivery_cut_off_by_a_shutdown_is_taken_over_at_once(rig, receiver, webhook, monkeypatch):
-    monkeypatch.setattr("services.console.notices.delivery.SHUTDOWN_GRACE_SECONDS", 0)
+    monkeypatch.setattr("services.console.notifications.delivery.SHUTDOWN_GRACE_SECONDS", 0)
     rig.configure(webhook)
     assert await rig.desk.start_due() == 1
     await rig.desk.close()

@@ -9,11 +9,11 @@ import pytest
 from esrbridge.console import create_console_app
 from esrbridge.embedded import STATE
 from esrbridge.once import log_file
-from services.console.needs import history
+from services.console.issues import history
 from services.console.web.access.demo import DemoAccounts
-from shared.attention.issues import Issue, IssueKind
-from shared.clock import LONDON
+from shared.common.clock import LONDON
 from shared.contracts.ingest import FeedDay
+from shared.contracts.issues import Issue, IssueKind
 from tests.e2e.trusts import act, later, open_trust, put
 from tests.service.console.web.rig import NOON, web
 
@@ -32,10 +32,15 @@ async def test_a_night_ends_at_noon_and_is_as_bad_as_its_worst_issue(connection)
     await history.record_night_issues(connection, [Issue("991", IssueKind.MATCHES, 9)], MORNING)
     await history.record_night_issues(connection, [Issue("991", IssueKind.MATCHES, 2)], MORNING + timedelta(hours=4))
     await history.record_night_issues(connection, [Issue("991", IssueKind.SUSPENSIONS, 3)], NOON + timedelta(hours=1))
-    today, last, before, *_ = (await history.list_nights(connection, ["991"], APPLIED, NOON + timedelta(hours=1)))["991"]
+    today, last, before, *_ = (await history.list_nights(connection, ["991"], APPLIED, NOON + timedelta(hours=1)))[
+        "991"
+    ]
     assert (today.day, today.state) == (date(2026, 3, 5), "act")
     assert (last.day, last.state) == (date(2026, 3, 4), "see")
-    assert {(matter.what, matter.number) for matter in last.matters} == {(IssueKind.FILE_LATE, 1), (IssueKind.MATCHES, 9)}
+    assert {(matter.what, matter.number) for matter in last.matters} == {
+        (IssueKind.FILE_LATE, 1),
+        (IssueKind.MATCHES, 9),
+    }
     assert before.state == "idle"
 
 

@@ -9,12 +9,11 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
-from services.ingest import attention
-from services.ingest import metrics
-from shared.attention.issues import IssueKind
+from services.ingest import attention, metrics
+from shared.common.metrics.snapshot import FILES, LINES, TRUSTS
 from shared.config import TrustConfig
+from shared.contracts.issues import IssueKind
 from shared.db.engine import make_engine
-from shared.metrics.snapshot import FILES, LINES, TRUSTS
 
 NOW = datetime.now(UTC)
 TODAY, YESTERDAY = NOW.strftime("%Y%m%d"), (NOW - timedelta(days=1)).strftime("%Y%m%d")
@@ -61,7 +60,9 @@ async def test_files_that_are_held_refused_or_lost_need_somebody(connection: Asy
     assert await told(connection) == {
         (IssueKind.FILE_HELD, 2, "F006"), (IssueKind.FILE_QUARANTINED, 1, "F002"), (IssueKind.FILE_LOST, 1, "F019")
     }  # fmt: skip
-    [held] = [one for one in await attention.find_issues(connection, TRUSTS_SERVED, NOW) if one.what is IssueKind.FILE_HELD]
+    [held] = [
+        one for one in await attention.find_issues(connection, TRUSTS_SERVED, NOW) if one.what is IssueKind.FILE_HELD
+    ]
     assert held.since == NOW - timedelta(hours=3)
 
 

@@ -7,15 +7,15 @@ from pathlib import Path
 import pytest
 from sqlalchemy import text
 
-from services.ingest.source import SourceLine, FileOffset
+from services.ingest.source import FileOffset, SourceLine
 from services.ingest.splitting import splitter
 from services.ingest.splitting.bundling import BUNDLE_SIZE, Bundler
-from services.ingest.splitting.stalled import StalledFileMonitor
 from services.ingest.splitting.leases import BUNDLED_LIMIT_FACTOR, SplitLease
-from shared.bundles.bundle import decode_bundle
+from services.ingest.splitting.stalled import StalledFileMonitor
 from shared.db.engine import make_engine
 from shared.messaging.rabbitmq import RabbitBroker
-from shared.tracing.tracer import TRACER
+from shared.messaging.tracing.tracer import TRACER
+from shared.platform.bundles.bundle import decode_bundle
 from tests.e2e import feed
 from tests.integration.messaging.queues import depth_becomes, drain
 from tests.service.harness import running

@@ -16,9 +16,9 @@ from services.ingest import schema
 from services.ingest.api import make_router
 from services.ingest.arrival.archive import Archive
 from services.ingest.listing import cursor_for
-from services.ingest.towards_esr.full_file_requests import FullFileRequester
-from shared.choices import FileStatus
-from shared.clock import FixedClock
+from services.ingest.to_esr.full_file_requests import FullFileRequester
+from shared.common.clock import FixedClock
+from shared.contracts.choices import FileStatus
 from shared.db.engine import TrustReader, make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker

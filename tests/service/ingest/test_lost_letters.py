@@ -15,7 +15,7 @@ from services.people import handlers as people_handlers
 from shared.errors import RecordError
 from shared.messaging.message import Message
 from shared.messaging.topology import DEAD
-from shared.retelling import republisher
+from shared.platform.republish import republisher
 from tests.e2e import feed
 from tests.e2e.trusts import Trust, open_trust
 

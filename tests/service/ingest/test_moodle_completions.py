@@ -24,7 +24,7 @@ from services.ingest.arrival.archive import Archive
 from services.ingest.lms import report_store as moodle_ledger
 from services.ingest.lms.readers import FeedPoller
 from services.ingest.schema import FILES, MOODLE_READS
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import TrustConfig
 from shared.config.lms import LmsSettings
 from shared.db.engine import make_engine
@@ -35,7 +35,7 @@ from shared.lms.products.moodle import report as moodle_report
 from shared.lms.products.moodle.product import Moodle
 from shared.lms.products.moodle.settings import MoodleCompletions, MoodleSettings
 from shared.messaging.memory import MemoryBroker
-from shared.transport.poller import PollSettings
+from shared.network.transport.poller import PollSettings
 
 START = int(datetime(2026, 3, 3, 6, tzinfo=UTC).timestamp())
 HOUR, DAY = 3600, 86400

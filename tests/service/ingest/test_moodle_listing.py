@@ -12,19 +12,21 @@ from sandbox.moodle.http import create_app
 from sandbox.moodle.site import TOKEN, SandboxMoodle
 from services.ingest.lms.readers import FeedPoller
 from shared import events
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.products.moodle.product import Moodle
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
-from shared.transport.poller import PollSettings
+from shared.network.transport.poller import PollSettings
 from tests.service.console.web.rig import NOON
 
 
 @pytest.fixture
-async def work(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[tuple[UnitOfWorkFactory, list[Message]]]:
+async def work(
+    module_database: str, passwords: Mapping[str, str]
+) -> AsyncIterator[tuple[UnitOfWorkFactory, list[Message]]]:
     engine, told = make_engine(as_role(module_database, "ingest", passwords["ingest"]), name="test", pool=6), []
     broker = MemoryBroker(tap=told.append)
     await broker.start()
@@ -47,7 +49,12 @@ async def test_competencies_are_told_by_name_without_the_place_for_evidence(
     trust, seconds = TrustConfig.model_validate({"vpd": "999", "lms": lms}), [0.0]
     way = httpx2.ASGITransport(create_app(site))
     reader = FeedPoller(
-        work[0], [trust], lambda *_: tmp_path, Moodle.feeds[1], pace=PollSettings(clock=lambda: seconds[0]), transport=way
+        work[0],
+        [trust],
+        lambda *_: tmp_path,
+        Moodle.feeds[1],
+        pace=PollSettings(clock=lambda: seconds[0]),
+        transport=way,
     )
 
     async def listed() -> list[list[str]]:

@@ -21,7 +21,7 @@ from services.ingest.splitting.splitter import CHUNK_RECORDS, FileSplitter
 from services.ingest.store import AnyRow
 from shared import records
 from shared.accounting import Fate
-from shared.clock import LONDON, FixedClock
+from shared.common.clock import LONDON, FixedClock
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import BrokerRefusedError

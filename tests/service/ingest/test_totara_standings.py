@@ -14,11 +14,11 @@ from sandbox.totara.plugin import SandboxPlugin
 from sandbox.totara.site import SandboxTotara
 from services.ingest.lms.readers import FeedPoller
 from services.ingest.schema import FILES
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import TrustConfig
 from shared.events import CertificationsListed, decode
 from shared.lms.products.totara.product import Totara
-from shared.transport.poller import PollSettings
+from shared.network.transport.poller import PollSettings
 from tests.service.ingest.test_reports import Ingest, ingest
 
 __all__ = ["ingest"]

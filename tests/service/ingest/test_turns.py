@@ -15,15 +15,22 @@ from sqlalchemy import select, text
 
 from esrbridge.embedded import as_role
 from services.ingest.schema import FILES
-from services.ingest.source import FileCheckResult, SourceLine, FileOffset
-from services.ingest.splitting import splitter
-from services.ingest.splitting import leases
-from services.ingest.splitting.splitter import MAX_IN_FLIGHT_SHARED, MAX_INVALID_PER_TURN, MAX_IN_FLIGHT, REFILL_DIVISOR, CHUNK_RECORDS, MAX_RECORDS_PER_TURN, FileSplitter
-from services.ingest.splitting.pipeline import MAX_UNCONFIRMED_CHUNKS
+from services.ingest.source import FileCheckResult, FileOffset, SourceLine
+from services.ingest.splitting import leases, splitter
 from services.ingest.splitting.chunks import MAX_CHUNK_BYTES
+from services.ingest.splitting.pipeline import MAX_UNCONFIRMED_CHUNKS
+from services.ingest.splitting.splitter import (
+    CHUNK_RECORDS,
+    MAX_IN_FLIGHT,
+    MAX_IN_FLIGHT_SHARED,
+    MAX_INVALID_PER_TURN,
+    MAX_RECORDS_PER_TURN,
+    REFILL_DIVISOR,
+    FileSplitter,
+)
 from services.ingest.store import AnyRow
 from shared.accounting import Fate
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import BrokerRefusedError, BrokerUnavailableError, FileRefusedError
@@ -487,7 +494,12 @@ async def test_a_claim_takes_the_one_file_that_it_returns_however_it_is_planned(
     async with ingest.work.engine.begin() as connection:
         for way in without:
             await connection.execute(text(f"SET LOCAL enable_{way} = off"))
-        turn = await leases.claim(connection, ["991"], CLAIM, leases.InFlightLimits(alone=MAX_RECORDS_PER_TURN, among_others=MAX_RECORDS_PER_TURN))
+        turn = await leases.claim(
+            connection,
+            ["991"],
+            CLAIM,
+            leases.InFlightLimits(alone=MAX_RECORDS_PER_TURN, among_others=MAX_RECORDS_PER_TURN),
+        )
         taken = (await connection.scalars(select(FILES.c.name).where(FILES.c.status == "splitting"))).all()
     assert turn is not None
     assert taken == [turn.name]

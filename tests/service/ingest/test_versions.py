@@ -13,7 +13,7 @@ from services.ingest.arrival.archive import Archive
 from services.ingest.arrival.inbox_scanner import InboxScanner
 from services.ingest.lms.files import LmsFileSource
 from services.ingest.non_staff.files import NonStaffFileSource
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.files import native_profile
@@ -63,7 +63,10 @@ async def folder(database: str, passwords: Mapping[str, str], tmp_path: Path) ->
     broker = MemoryBroker()
     await broker.start()
     try:
-        yield Folder(UnitOfWorkFactory("ingest", engine, broker, FixedClock(datetime.fromisoformat("2026-03-02T06:00"))), tmp_path)
+        yield Folder(
+            UnitOfWorkFactory("ingest", engine, broker, FixedClock(datetime.fromisoformat("2026-03-02T06:00"))),
+            tmp_path,
+        )
     finally:
         await engine.dispose()
 

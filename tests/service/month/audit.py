@@ -7,9 +7,15 @@ from typing import Any, Final
 from sqlalchemy import text
 
 from esrbridge.embedded import Bridge
-from sandbox.esr.format import NEVER, split_lines, parse_name, split_record, parse_fields
-from services.outbound.towards_esr import store as towards_esr
-from services.outbound.towards_esr.esr_state import CompletionItem, possibly_loaded, has_own_record, loaded_references, possibly_removed
+from sandbox.esr.format import NEVER, parse_fields, parse_name, split_lines, split_record
+from services.outbound.to_esr import store as towards_esr
+from services.outbound.to_esr.esr_state import (
+    CompletionItem,
+    has_own_record,
+    loaded_references,
+    possibly_loaded,
+    possibly_removed,
+)
 from tests.service.month.world import Trust
 
 SETTLED: Final = {"confirmed", "withdrawn", "held_by_esr", "withheld", "settled", "rejected", "unsendable"}

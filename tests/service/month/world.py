@@ -20,14 +20,14 @@ import yaml
 from sqlalchemy import Connection, event
 from sqlalchemy.engine import Engine
 
-import shared.atomic_files
+import shared.common.atomic_files
 from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.lms import embedded_site
-from sandbox.esr.unreliable_transport import NO_FAULTS, FREQUENT_FAULTS, UnreliableTransport
 from sandbox.esr.system import SandboxEsr
+from sandbox.esr.unreliable_transport import FREQUENT_FAULTS, NO_FAULTS, UnreliableTransport
 from sandbox.simulate import default_mappings
-from services.outbound.towards_esr.commands import CompletionCommands, list_open_cases
-from shared.clock import LONDON, FixedClock
+from services.outbound.to_esr.commands import CompletionCommands, list_open_cases
+from shared.common.clock import LONDON, FixedClock
 from shared.config import load_config
 from shared.lms.files import FIELDS, WITHDRAWN
 from shared.messaging.memory import MemoryBroker, MemorySubscription
@@ -70,7 +70,7 @@ class Deaths:
     @contextmanager
     def among_us(self, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
         """Let everything pass by these points."""
-        publish, ack, put = MemoryBroker.publish, MemorySubscription.ack, shared.atomic_files.stream_atomically
+        publish, ack, put = MemoryBroker.publish, MemorySubscription.ack, shared.common.atomic_files.stream_atomically
 
         async def fatal_publish(broker: MemoryBroker, messages: Sequence[Message]) -> None:
             self.reach("publish")
@@ -92,7 +92,7 @@ class Deaths:
         with monkeypatch.context() as patch:
             patch.setattr(MemoryBroker, "publish", fatal_publish)
             patch.setattr(MemorySubscription, "ack", fatal_ack)
-            patch.setattr(shared.atomic_files, "stream_atomically", fatal_put)
+            patch.setattr(shared.common.atomic_files, "stream_atomically", fatal_put)
             event.listen(Engine, "commit", fatal_commit)
             try:
                 yield
@@ -177,7 +177,8 @@ class World:
     def configure(self, settings: Mapping[str, object]) -> None:
         """Write ``bridge.yaml``: the same settings for every trust."""
         trusts = [
-            {"vpd": one.vpd, "mappings": default_mappings(), "lms": {"driver": "files"}, **settings} for one in self.trusts
+            {"vpd": one.vpd, "mappings": default_mappings(), "lms": {"driver": "files"}, **settings}
+            for one in self.trusts
         ]
         (self.folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts}))
 

@@ -17,7 +17,7 @@ from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.reconcile import Reconciler
 from services.outbound.trust_reconciler import TrustReconciler
 from shared import events
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from shared.db.migrate import login

@@ -21,13 +21,13 @@ from sqlalchemy.engine import make_url
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from services.ingest.handlers import FileAccountant
-from services.ingest.schema import METADATA as INGEST
 from services.ingest.republish import publish_files
+from services.ingest.schema import METADATA as INGEST
 from services.outbound.handlers import QUEUE, OutboundHandlers
 from services.people.schema import METADATA as PEOPLE
 from shared import events
 from shared.accounting import Fate
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from shared.db.migrate import login
@@ -37,7 +37,7 @@ from shared.messaging.consumer import Consumer, Progress
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS, OUTCOMES, RECORDS
-from shared.retelling.republisher import StateRepublisher
+from shared.platform.republish.republisher import StateRepublisher
 from tests.service.outbound.bench import NOON
 
 EXAMPLES = max(8, settings.default.max_examples // 10)  # type: ignore[union-attr]
@@ -76,7 +76,9 @@ class Gates(RuleBasedStateMachine):
         """What has to be folded before the gate of a file opens: the revisions told when its last line was settled."""
         broker = MemoryBroker(tap=self._publish)
         self.run_(broker.start())
-        works = {name: UnitOfWorkFactory(name, engine, broker, FixedClock(NOON)) for name, engine in self.engines.items()}
+        works = {
+            name: UnitOfWorkFactory(name, engine, broker, FixedClock(NOON)) for name, engine in self.engines.items()
+        }
         self.work = works["people"]
         self.accountant = FileAccountant(works["ingest"])
         self.outbound = [OutboundHandlers(works["outbound"], {}) for _ in range(REPLICAS)]

@@ -49,7 +49,9 @@ async def gate(connection: AsyncConnection, upto: int, vpd: str = "991", stream:
 
 
 async def told(connection: AsyncConnection, *vpds: str, jobs: bool = True, held: bool = False) -> set[str]:
-    return await pending.find_trusts_with_work(connection, dict.fromkeys(vpds or ("991", "992"), WorkQuery(jobs, held)), DAY, NOW)
+    return await pending.find_trusts_with_work(
+        connection, dict.fromkeys(vpds or ("991", "992"), WorkQuery(jobs, held)), DAY, NOW
+    )
 
 
 async def test_an_account_is_due_once_its_file_is_accounted_for_and_only_in_its_trust(

@@ -13,7 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from shared import events
 from shared.events import Cause, Event
 from tests.service.outbound.bench import somebody
-from tests.service.outbound.towards_esr.bench import LMS, VPD, CompletionBench, completion_bench
+from tests.service.outbound.to_esr.bench import LMS, VPD, CompletionBench, completion_bench
 
 FEED = Cause("feed", "f", 1)
 LANES = 3

@@ -9,7 +9,7 @@ from sandbox.lms.operations import Adopt, Reactivate, UpdateAccount
 from services.outbound.lms import refusals
 from services.outbound.lms.deferred_results import DeferredResultHandler
 from shared import events
-from shared.lms.writer_port import OperationResult, DeferredResult
+from shared.lms.writer_port import DeferredResult, OperationResult
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, somebody
 from tests.service.outbound.conftest import Open
 from tests.service.outbound.test_learning_withdrawn import achieved, states
@@ -66,7 +66,9 @@ async def test_a_late_refusal_to_close_an_account_leaves_it_known_as_open(bench:
 async def test_an_account_of_which_a_change_was_refused_late_is_sent_again_and_closed_in_time(bench: Open) -> None:
     async with bench() as outbound:
         await outbound.night(somebody(email="new@trust.example"))
-        kept = DeferredResult("account", f"{VPD}-9000001", OperationResult("rejected", "email-taken", account_exists=True))
+        kept = DeferredResult(
+            "account", f"{VPD}-9000001", OperationResult("rejected", "email-taken", account_exists=True)
+        )
         await DeferredResultHandler(outbound.work, VPD, [LateTeller(kept)]).run()
         former = outbound.account() | {"email": "old@trust.example"}
         said = {name: former[name] for name in ("idnumber", "username", "firstname", "lastname", "email")}

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 from shared import events
 from shared.lms.products.sandbox.writer import SandboxDriver
-from shared.lms.writer_port import OperationResult, Certification
+from shared.lms.writer_port import Certification, OperationResult
 from tests.service.outbound.bench import somebody
 from tests.service.outbound.conftest import Open
 from tests.service.outbound.test_learning_withdrawn import achieved, states

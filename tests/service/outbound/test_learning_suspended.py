@@ -7,7 +7,7 @@ from sqlalchemy import text
 
 from shared import events
 from shared.lms.products.sandbox.writer import SandboxDriver
-from shared.lms.writer_port import OperationResult, Certification, Evidence, Finding
+from shared.lms.writer_port import Certification, Evidence, Finding, OperationResult
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, outbound_bench, somebody
 from tests.service.outbound.conftest import Open
 
@@ -26,7 +26,9 @@ class Guarded:
             found = await self._driver.find_account(one.idnumber)
             refused = found is not None and found.suspended
             taken = (
-                [OperationResult("rejected", "account-suspended")] if refused else await self._driver.record_completion([one])
+                [OperationResult("rejected", "account-suspended")]
+                if refused
+                else await self._driver.record_completion([one])
             )
             answers += taken
         return answers

@@ -6,7 +6,7 @@ from typing import Any
 
 from sqlalchemy import event, text
 
-from shared.lms.writer_port import OperationResult, DeferredResult
+from shared.lms.writer_port import DeferredResult, OperationResult
 from tests.service.outbound.bench import VPD, OutboundBench, somebody
 from tests.service.outbound.conftest import Open
 from tests.service.outbound.test_late_news import LateTeller

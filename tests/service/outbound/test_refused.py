@@ -11,7 +11,7 @@ from sandbox.lms.validation import SandboxResult
 from services.outbound.accounts.api import make_people_router
 from services.outbound.lms import refusals
 from shared import events
-from shared.attention.issues import IssueKind
+from shared.contracts.issues import IssueKind
 from shared.db.engine import TrustReader
 from shared.lms.writer_port import DeferredResult
 from tests.service.outbound.accounts.conftest import many, suspended
@@ -176,7 +176,9 @@ async def test_refused_training_needs_somebody_all_the_time_until_the_lms_takes_
 async def try_the_site(outbound: OutboundBench) -> None:
     """Do what the console's page does after somebody has put something right."""
     app = FastAPI()
-    app.include_router(make_people_router(outbound.work, TrustReader(outbound.work.engine, "outbound"), outbound.reconciler))
+    app.include_router(
+        make_people_router(outbound.work, TrustReader(outbound.work.engine, "outbound"), outbound.reconciler)
+    )
     async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://outbound") as client:
         done = await client.post(f"/v1/trusts/{VPD}/site/try", json={"who": "a.nother", "why": "FIRE was added"})
         assert done.status_code == 200

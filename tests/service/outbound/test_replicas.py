@@ -70,7 +70,9 @@ async def test_what_a_process_leaves_in_the_middle_another_finishes_and_makes_no
 
     async def make(_: TrustConfig) -> LmsDrivers:
         door = doors.pop(0)
-        return LmsDrivers(TotaraGraphql(rig_totara.GRAPHQL, lambda: site.settings.client_secret, transport=door), None, None)
+        return LmsDrivers(
+            TotaraGraphql(rig_totara.GRAPHQL, lambda: site.settings.client_secret, transport=door), None, None
+        )
 
     async with replicas(database, passwords, [TrustConfig.model_validate({"vpd": "901"})], make) as [one, other]:
         await one.tell("901", *PEOPLE)

@@ -13,7 +13,7 @@ from sqlalchemy.exc import DBAPIError
 
 from esrbridge.embedded import as_role
 from services.outbound.lms.circuit import MISCONFIGURED_BACKOFF_SECONDS
-from services.outbound.lms.driver_store import DriverStore, DriverStateStorage
+from services.outbound.lms.driver_store import DriverStateStorage, DriverStore
 from services.outbound.lms.drivers import create_drivers
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
@@ -125,5 +125,7 @@ async def test_a_notebook_keeps_a_change_whole_or_not_at_all(database: str, pass
         await memory.save({"a/1": None, "a/2": "y", "a/3": "\0"})
     await memory.save({"a/1": None, "a/2": 3})
     assert await memory.load() == {"a/2": 3, "c/": False}
-    assert await DriverStateStorage(engine, "999", "e").load() == await DriverStateStorage(engine, "998", "d").load() == {}
+    assert (
+        await DriverStateStorage(engine, "999", "e").load() == await DriverStateStorage(engine, "998", "d").load() == {}
+    )
     await engine.dispose()

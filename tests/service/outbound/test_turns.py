@@ -78,7 +78,9 @@ async def test_processes_that_work_in_turns_decide_nothing_by_what_a_site_was_be
 
     async def make(_: TrustConfig) -> LmsDrivers:
         door = Door(totara_app(site))
-        return LmsDrivers(TotaraGraphql(rig_totara.GRAPHQL, lambda: site.settings.client_secret, transport=door), None, None)
+        return LmsDrivers(
+            TotaraGraphql(rig_totara.GRAPHQL, lambda: site.settings.client_secret, transport=door), None, None
+        )
 
     trust = TrustConfig.model_validate({"vpd": "901"})
     async with replicas(database, passwords, [trust], make) as [one, other]:

@@ -24,7 +24,7 @@ from services.outbound.reconcile import Reconciler
 from services.outbound.trust_reconciler import TrustReconciler
 from services.people.handlers import PeopleHandlers
 from shared import events, records
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import BridgeConfig, TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import Cause
@@ -218,7 +218,10 @@ class Stage:
         driver = SandboxDriver("http://lms", "t", httpx2.ASGITransport(create_app(lms, token="t")))
         site = LmsDrivers(driver, driver, driver)
         names = ("people", "competency", "outbound")
-        works = {name: UnitOfWorkFactory(name, engines[name], broker, clock) for name, broker in zip(names, brokers, strict=True)}
+        works = {
+            name: UnitOfWorkFactory(name, engines[name], broker, clock)
+            for name, broker in zip(names, brokers, strict=True)
+        }
         work, config = works["outbound"], BridgeConfig(trusts=(trust,))
         people, competency = PeopleHandlers(works["people"], config), CompetencyHandlers(works["competency"], config)
         outbound = OutboundHandlers(work, {vpd: trust.accounts})

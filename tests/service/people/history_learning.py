@@ -14,7 +14,7 @@ from typing import Any, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from shared.config.mappings import MappingSet, MappingRow
+from shared.config.mappings import MappingRow, MappingSet
 
 FIRE, SAFE, LOCAL = "100", "200", "900"
 NAMES: Final = {FIRE: "NHS|CSTF|Fire Safety - 1 Year|", SAFE: "NHS|CSTF|Infection Prevention and Control - Level 1|",
@@ -23,7 +23,9 @@ CERTIFICATIONS: Final = {FIRE: ("FIRE", "DRILL"), SAFE: ("IPC",), LOCAL: ()}
 """What achievements become: one competence stands for two certifications, one is not mapped."""
 
 MAPPINGS: Final = MappingSet(
-    mappings=tuple(MappingRow(competence_id=key, certification=one) for key, names in CERTIFICATIONS.items() for one in names)
+    mappings=tuple(
+        MappingRow(competence_id=key, certification=one) for key, names in CERTIFICATIONS.items() for one in names
+    )
 )
 START: Final = date(2024, 1, 1)
 

@@ -13,7 +13,7 @@ from esrbridge.embedded import as_role
 from services.people import store
 from services.people.handlers import PeopleHandlers
 from shared import records
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from services.people import attention
-from shared.attention.issues import IssueKind
 from shared.config import TrustConfig
+from shared.contracts.issues import IssueKind
 from tests.service.people.rig import VPD, Rig, assignment, person, rigged
 
 SELF = {"last_name": "Mockford", "date_of_birth": "1990-01-15", "ni_number": "QQ123456C"}

@@ -6,15 +6,15 @@ from datetime import UTC, datetime
 
 import pytest
 
-from services.ingest.source import SourceLine, FileOffset
+from services.ingest.source import FileOffset, SourceLine
 from services.ingest.splitting import bundling
 from services.ingest.splitting.bundling import Bundler
 from services.ingest.splitting.leases import SplitLease
 from shared import records
 from shared.accounting import Fate
-from shared.bundles.unchanged_filter import UnchangedRecordFilter
 from shared.errors import RecordError
 from shared.messaging.message import Message
+from shared.platform.bundles.unchanged_filter import UnchangedRecordFilter
 from tests.service.people.draws import LAST, emptied, history
 from tests.service.people.rig import VPD, Rig, Said, assignment, gone, person, rigged
 
@@ -26,7 +26,17 @@ def bundled(messages: Sequence[Message]) -> list[Message]:
     """Put the records of one file into bundles, as ``ingest`` does."""
     first = messages[0]
     turn = SplitLease(
-        VPD, first.file, "", "esr", "feed", first.file_no, len(messages), FileOffset(), 0, datetime.now(UTC), bundled=True
+        VPD,
+        first.file,
+        "",
+        "esr",
+        "feed",
+        first.file_no,
+        len(messages),
+        FileOffset(),
+        0,
+        datetime.now(UTC),
+        bundled=True,
     )
     made = Bundler(turn, first.timestamp)
     for one in messages:

@@ -95,11 +95,15 @@ async def test_a_restriction_is_applied_after_those_are_derived_who_are_at_it_un
 ) -> None:
     async with rigged(database, passwords) as (one,), rigged(database, passwords, BANK) as (other,):
         await one.take(person("0"), assignment("0", payroll_name="Bank"))
-        batch = records.sort_out(one.messages(person("1"), assignment("1", payroll_name="Bank")), parse_fact, parse_deletion)
+        batch = records.sort_out(
+            one.messages(person("1"), assignment("1", payroll_name="Bank")), parse_fact, parse_deletion
+        )
         await FactStore("people").commit(one.work.engine, batch, store.enqueue_former_owners)
         async with one.work.unit() as unit:
             rules = await one.people.deriver.lock_rules(unit, [VPD])
-            applying = asyncio.create_task(other.people.commands.apply_restriction(VPD, "sam", "bank staff learn elsewhere"))
+            applying = asyncio.create_task(
+                other.people.commands.apply_restriction(VPD, "sam", "bank staff learn elsewhere")
+            )
             await asyncio.wait([applying], timeout=0.5)
             assert not applying.done()
             await one.people.deriver.update_people(unit, rules, {(VPD, "1"): NO_CAUSE})

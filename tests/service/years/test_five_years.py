@@ -15,7 +15,7 @@ from sqlalchemy import text
 from sqlalchemy.engine import make_url
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from shared.clock import LONDON
+from shared.common.clock import LONDON
 from shared.db.engine import make_engine
 from shared.db.migrate import login
 from tests.service.years.world import COMPETENCES, FIRST_DAY, VPD, Element, World, make_world

@@ -27,11 +27,11 @@ from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.circuit import BUSY_BACKOFF_SECONDS
 from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.reconcile import Reconciler
-from services.outbound.towards_esr import store
-from services.outbound.towards_esr.rules import decide_next_step
+from services.outbound.to_esr import store
+from services.outbound.to_esr.rules import decide_next_step
 from services.outbound.trust_reconciler import TrustReconciler
 from shared import events, records
-from shared.clock import LONDON, FixedClock
+from shared.common.clock import LONDON, FixedClock
 from shared.config import BridgeConfig, CompletionPolicy, TrustConfig
 from shared.config.mappings import MappingSet
 from shared.db.unit_of_work import UnitOfWorkFactory

@@ -7,8 +7,8 @@ import yaml
 
 from shared.db.releases import SERVICES
 from shared.messaging.topology import QUEUES
-from shared.service.runtime import STARTUP_TIMEOUT_SECONDS
-from shared.service.web import health_routes
+from shared.platform.service.runtime import STARTUP_TIMEOUT_SECONDS
+from shared.platform.service.web import health_routes
 from tests.unit.deploy.chart import CHART, NAME, VALUES, of_kind, pods, rendered, selects
 
 OF_OPERATORS = {"ScaledObject", "TriggerAuthentication", "ServiceMonitor", "PrometheusRule", "HTTPRoute"}

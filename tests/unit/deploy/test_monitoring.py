@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from shared.attention.issues import URGENT_KINDS, IssueKind
+from shared.contracts.issues import URGENT_KINDS, IssueKind
 
 ROOT = Path(__file__).parents[3]
 THERE = ROOT / "deploy" / "monitoring"

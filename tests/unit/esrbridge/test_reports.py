@@ -10,13 +10,13 @@ from rich.console import Console
 from typer.main import get_command
 
 from esrbridge.cli import app
-from esrbridge.folder import select_trusts, select_single_vpd
+from esrbridge.folder import select_single_vpd, select_trusts
 from esrbridge.reports.next_steps import COMMAND_BY_ISSUE_KIND, next_step
 from esrbridge.reports.text import print_report, print_service_report
 from esrbridge.targets.target import Target
-from shared.attention.issues import IssueKind
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.console import GET_ATTENTION
+from shared.contracts.issues import IssueKind
 from shared.errors import ConfigurationError
 
 FOLDER = "/srv/esr"

@@ -35,7 +35,9 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
 
 def test_a_file_is_waited_for_until_its_writer_closes_it(tmp_path: Path, clock, capsys) -> None:
     with put(tmp_path, "export.csv").open("ab", buffering=0) as file:
-        clock.on_sleep = lambda: file.write(b"more") if clock.seconds < 3 * wait_for_uploads.STABLE_SECONDS else file.close()
+        clock.on_sleep = lambda: (
+            file.write(b"more") if clock.seconds < 3 * wait_for_uploads.STABLE_SECONDS else file.close()
+        )
         wait_for_writers(tmp_path, CONFIG)
     assert clock.seconds == pytest.approx(3 * wait_for_uploads.STABLE_SECONDS, abs=0.5)
     assert capsys.readouterr().err == "waiting for export.csv, which is still being written\n"

@@ -2,9 +2,9 @@
 
 from datetime import UTC, datetime, timedelta
 
-from shared.attention.gauges import build_issue_gauges
-from shared.attention.issues import Issue, IssueKind
-from shared.metrics.registry import Metrics
+from shared.common.metrics.registry import Metrics
+from shared.contracts.issues import Issue, IssueKind
+from shared.platform.issue_gauges import build_issue_gauges
 
 NOW = datetime(2026, 3, 3, 6, tzinfo=UTC)
 

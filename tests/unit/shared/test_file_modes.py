@@ -7,11 +7,11 @@ import pytest
 
 from esrbridge.commands.compliance import _write_report
 from services.ingest.arrival.archive import Archive
-from shared.config_types.connections import Connection
-from shared.atomic_files import write_atomically
+from shared.common.atomic_files import write_atomically
+from shared.common.config_types.connections import Connection
 from shared.lms.products.totara.drop_folder import create_drop_folder
-from shared.transport.folder import _write
-from shared.transport.local import AtomicDownload
+from shared.network.transport.folder import _write
+from shared.network.transport.local import AtomicDownload
 
 
 def archive(folder):

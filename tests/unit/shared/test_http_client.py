@@ -18,7 +18,7 @@ CONSTRUCTORS = {
     *("requests.Session", "urllib.request.urlopen", "http.client.HTTPConnection", "http.client.HTTPSConnection"),
     *("httpx2.create_ssl_context", "ssl.create_default_context", "ssl.SSLContext"),
 }
-FACTORIES = {"shared/network/http_client.py", "shared/network/tls.py", "shared/tracing/spans.py"}
+FACTORIES = {"shared/network/http_client.py", "shared/network/tls.py", "shared/messaging/tracing/spans.py"}
 
 
 @pytest.fixture(autouse=True)

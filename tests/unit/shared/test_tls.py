@@ -9,7 +9,7 @@ from shared.errors import ConfigurationError
 from shared.messaging.rabbit_link import _add_authorities
 from shared.network import tls
 from shared.settings.environment import load_settings
-from tests.integration.transport.servers import make_authority
+from tests.integration.network.transport.servers import make_authority
 
 
 @pytest.fixture

@@ -7,11 +7,11 @@ from typing import Final
 from fastapi import HTTPException, Request
 
 from services.console.web.access.rights import API, BRIDGE_TOKEN_ROLES, ROLES, Caller, Right, resolve_grants
+from shared.common.credentials import SHARED_TOKEN, use_credential
 from shared.config.console import ConsoleSettings
 from shared.errors import ConfigurationError
-from shared.saved.secrets import read_secret
-from shared.service.authentication import Bearer, Guard, create_unauthorized_error, get_route, is_same_token
-from shared.service.credentials import SHARED_TOKEN, use_credential
+from shared.formats.parsing.secrets import read_secret
+from shared.platform.service.authentication import Bearer, Guard, create_unauthorized_error, get_route, is_same_token
 
 _BRIDGE_RIGHTS: Final = frozenset(right for role in BRIDGE_TOKEN_ROLES for right in ROLES[role])
 

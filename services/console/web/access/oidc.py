@@ -168,13 +168,21 @@ class IdentityProvider:
             raise SignInError("the identity provider does not say who this is")
         name = claims.get(self._settings.name_claim)
         groups_claim = claims.get(self._settings.groups_claim, [])
-        groups = {groups_claim} if isinstance(groups_claim, str) else {group for group in groups_claim if isinstance(group, str)}
-        roles = resolve_grants([(grant.trust, grant.roles) for grant in self._grants if grant.group in groups], self._served)
+        groups = (
+            {groups_claim}
+            if isinstance(groups_claim, str)
+            else {group for group in groups_claim if isinstance(group, str)}
+        )
+        roles = resolve_grants(
+            [(grant.trust, grant.roles) for grant in self._grants if grant.group in groups], self._served
+        )
         return Caller(who[:MAX_USER_ID_LENGTH], name if isinstance(name, str) and name else who, roles)
 
     async def _discover(self) -> _Endpoints:
         if self._endpoints is None:
-            metadata = await self._request_json("GET", f"{self._settings.issuer.rstrip('/')}/.well-known/openid-configuration")
+            metadata = await self._request_json(
+                "GET", f"{self._settings.issuer.rstrip('/')}/.well-known/openid-configuration"
+            )
             if metadata.get("issuer") != self._settings.issuer:
                 raise ProviderUnavailableError("the identity provider calls itself otherwise than 'issuer' says")
             methods = metadata.get("token_endpoint_auth_methods_supported") or ["client_secret_basic"]

@@ -16,8 +16,8 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from services.console.schema import ATTEMPTS, AUDIT_EVENTS, SESSIONS, SIGN_INS
 from services.console.web.access.rights import Caller
+from shared.common.request_context import use_request
 from shared.config.console import SessionLimits
-from shared.service.request_context import use_request
 
 NO_TRUST: Final = ""
 SIGN_IN_TIMEOUT: Final = timedelta(minutes=10)

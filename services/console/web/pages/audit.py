@@ -8,13 +8,13 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response, StreamingResponse
 
 from services.console import audit_trail
-from services.console.audit_trail import AuditFilter, AuditCursor
+from services.console.audit_trail import AuditCursor, AuditFilter
+from services.console.web.context import PageRequest
+from services.console.web.downloads import attachment_headers
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import load_person_hasher
-from services.console.web.downloads import attachment_headers
-from services.console.web.context import PageRequest
-from shared.clock import LONDON
-from shared.spreadsheets import write_csv
+from shared.common.clock import LONDON
+from shared.formats.spreadsheets import write_csv
 
 PAGE_SIZE: Final = 50
 COLUMNS: Final = (

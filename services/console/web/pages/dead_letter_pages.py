@@ -8,19 +8,17 @@ from sqlalchemy import select
 from starlette.responses import RedirectResponse, Response
 
 from services.console import audit, store
-from services.console.dead_letters import grouping
-from services.console.dead_letters import search
-from services.console.dead_letters import views
+from services.console.dead_letters import grouping, search, views
 from services.console.dead_letters.actions import DeadLetterCommands
-from services.console.dead_letters.validation import RecordValidator
 from services.console.dead_letters.search import Search, Selection
+from services.console.dead_letters.validation import RecordValidator
 from services.console.domain import DeadLetterError
 from services.console.schema import AUDIT_EVENTS
-from services.console.web.form_dates import DATE_FORMAT_MESSAGE
 from services.console.web.context import PageError, PageRequest
-from shared.choices import DeadLetterState
-from shared.clock import LONDON
-from shared.saved.dates import parse_datetime
+from services.console.web.form_dates import DATE_FORMAT_MESSAGE
+from shared.common.clock import LONDON
+from shared.contracts.choices import DeadLetterState
+from shared.formats.parsing.dates import parse_datetime
 
 PAGE_SIZE: Final = 50
 STATES: Final[tuple[DeadLetterState, ...]] = ("open", "replayed", "resolved", "discarded")
@@ -92,7 +90,9 @@ async def _render_list(
 ) -> Response:
     async with context.site.reader.trust(context.vpd) as connection:
         try:
-            rows = await search.list_page(connection, context.vpd, criteria, context.site.clock.now(), after=after, limit=PAGE_SIZE + 1)
+            rows = await search.list_page(
+                connection, context.vpd, criteria, context.site.clock.now(), after=after, limit=PAGE_SIZE + 1
+            )
         except DeadLetterError:
             raise PageError(404, "There is no such page of the list.") from None
         groups = await grouping.list_groups_by_cause(connection, context.vpd, criteria.state or "open")
@@ -132,7 +132,9 @@ async def reveal(context: PageRequest) -> Response:
     if column not in fields:
         return await _render_detail(context, 422, problem=("reveal-column", "Choose the column you need to see"))
     if not why:
-        return await _render_detail(context, 422, problem=("reveal-why", "Say why you need to see the value"), column=column)
+        return await _render_detail(
+            context, 422, problem=("reveal-why", "Say why you need to see the value"), column=column
+        )
     await context.site.sessions.record_audit(
         context.vpd, context.caller.who, "revealed", subject=row.id, column=column, why=why
     )
@@ -157,17 +159,23 @@ async def edit(context: PageRequest) -> Response:
 
 async def replay(context: PageRequest) -> Response:
     """Send the record to the queue it came from."""
-    return await _run_action(context, "replay", lambda operator, letter_id, why: operator.replay(context.vpd, letter_id, why))
+    return await _run_action(
+        context, "replay", lambda operator, letter_id, why: operator.replay(context.vpd, letter_id, why)
+    )
 
 
 async def discard(context: PageRequest) -> Response:
     """Close the case without a replay."""
-    return await _run_action(context, "discard", lambda operator, letter_id, why: operator.discard(context.vpd, letter_id, why))
+    return await _run_action(
+        context, "discard", lambda operator, letter_id, why: operator.discard(context.vpd, letter_id, why)
+    )
 
 
 async def undo(context: PageRequest) -> Response:
     """Open a discarded case again."""
-    return await _run_action(context, "undo", lambda operator, letter_id, why: operator.undo(context.vpd, letter_id, why))
+    return await _run_action(
+        context, "undo", lambda operator, letter_id, why: operator.undo(context.vpd, letter_id, why)
+    )
 
 
 async def annotate(context: PageRequest) -> Response:
@@ -204,7 +212,9 @@ async def _run_action(context: PageRequest, form: str, action: _Action, done: st
     letter_id = str(context.request.path_params["letter"])
     why = _form_reason(context)
     if not why:
-        return await _render_detail(context, 422, problem=(f"{form}-why", "Say why, so that others can understand it later"))
+        return await _render_detail(
+            context, 422, problem=(f"{form}-why", "Say why, so that others can understand it later")
+        )
     operator = DeadLetterCommands(context.site.work, context.caller.who, RecordValidator(context.site.config))
     try:
         await action(operator, letter_id, why)
@@ -248,7 +258,9 @@ async def _load_history(context: PageRequest, letter_id: str) -> list[dict[str, 
     reveals_query = select(AUDIT_EVENTS.c.at, AUDIT_EVENTS.c.who, AUDIT_EVENTS.c.column, AUDIT_EVENTS.c.why)
     async with context.site.reader.trust(context.vpd) as connection:
         done = await audit.list_actions(connection, context.vpd, letter=letter_id, limit=500)
-        reveals = await connection.execute(reveals_query.where(AUDIT_EVENTS.c.vpd == context.vpd, AUDIT_EVENTS.c.subject == letter_id))
+        reveals = await connection.execute(
+            reveals_query.where(AUDIT_EVENTS.c.vpd == context.vpd, AUDIT_EVENTS.c.subject == letter_id)
+        )
         entries = [entry | {"at": datetime.fromisoformat(cast("str", entry["at"]))} for entry in done]
         entries += [
             {"at": row.at, "who": row.who, "action": "looked at", "why": row.why, "columns": [row.column]}

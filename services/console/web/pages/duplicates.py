@@ -8,17 +8,17 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.access.rights import Right
+from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
     fetch_json,
-    load_person_hasher,
     form_field,
     form_reason,
+    load_person_hasher,
 )
-from services.console.web.context import Page, PageError, PageRequest
+from shared.common.json_types import Json
 from shared.contracts import people
-from shared.json_types import Json
 from shared.network.service_client import RefusedError
 
 PAGE_SIZE: Final = 50

@@ -4,15 +4,15 @@ from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
 
+from services.console.web.context import PageError, PageRequest
 from services.console.web.file_decisions import DECISION_LABELS, SUCCESS_MESSAGES, available_decisions
+from services.console.web.night_summary import RUNNING_STATUSES, date_in_file_name, file_cursor
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
     form_field,
     form_reason,
 )
-from services.console.web.night_summary import RUNNING_STATUSES, date_in_file_name, file_cursor
-from services.console.web.context import PageError, PageRequest
 from shared.contracts import ingest
 from shared.contracts.operation import AnyOperation
 from shared.network.service_client import NotFoundError, RefusedError, ServiceError
@@ -64,7 +64,9 @@ async def _fetch_page(context: PageRequest, filters: dict[str, Any]) -> list[dic
     try:
         return [
             file.to_json()
-            for file in await context.site.client.call(ingest.LIST_FILES.at(context.vpd), limit=PAGE_SIZE + 1, **filters)
+            for file in await context.site.client.call(
+                ingest.LIST_FILES.at(context.vpd), limit=PAGE_SIZE + 1, **filters
+            )
         ]
     except RefusedError:
         raise PageError(404, "There is no such page of the list.") from None
@@ -74,7 +76,11 @@ async def _fetch_page(context: PageRequest, filters: dict[str, Any]) -> list[dic
 
 async def decide(context: PageRequest) -> Response:
     """Release, discard or recheck a received file."""
-    name, decision, why = str(context.request.path_params["name"]), form_field(context, "decision"), form_reason(context)
+    name, decision, why = (
+        str(context.request.path_params["name"]),
+        form_field(context, "decision"),
+        form_reason(context),
+    )
     form_id = form_field(context, "place", 20) or "file-1"
     if decision not in DECISION_LABELS:
         return await show(context, 422, (f"{form_id}-decision", "Choose what to do"))
@@ -98,7 +104,9 @@ async def show(context: PageRequest, status: int = 200, trouble: tuple[str, str]
             problem = "Enter the number of a line, for example 17"
         else:
             outcome = await _fetch(context, ingest.GET_LINE.at(context.vpd, name, int(line)), required=False)
-            problem = "" if outcome else f"Line {int(line)} has no result: there is no such line, or it is still at work"
+            problem = (
+                "" if outcome else f"Line {int(line)} has no result: there is no such line, or it is still at work"
+            )
     shown = [_display_file(file) | {"choices": available_decisions(file)} for file in arrivals]
     in_progress = any(file["at_work"] for file in shown)
     needs_decision = any(file["choices"] for file in shown)

@@ -4,17 +4,19 @@ from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
+from services.console.web.context import Page, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
     fetch_optional_json,
     form_reason,
 )
-from services.console.web.context import Page, PageRequest
 from shared.contracts import ingest
 from shared.network.service_client import RefusedError
 
-SUCCESS_MESSAGE: Final = "ESR is asked. The request leaves with the next delivery, and the full file comes with a later one."
+SUCCESS_MESSAGE: Final = (
+    "ESR is asked. The request leaves with the next delivery, and the full file comes with a later one."
+)
 
 
 async def show(context: PageRequest) -> Response:

@@ -6,21 +6,21 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web import file_decisions
+from services.console.web.context import Page, PageRequest
 from services.console.web.file_decisions import available_decisions
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
-    call_action,
     audit_as,
+    call_action,
     fetch_optional,
     fetch_optional_json,
-    parse_number,
     form_field,
     form_reason,
+    parse_number,
 )
-from services.console.web.context import Page, PageRequest
+from shared.common.json_types import Json
 from shared.contracts import accounts, ingest
 from shared.contracts.operation import AnyOperation
-from shared.json_types import Json
 from shared.network.service_client import RefusedError
 
 MAX_PEOPLE_SHOWN: Final = 20
@@ -93,7 +93,11 @@ async def _fetch_held_files(context: PageRequest) -> list[Json] | None:
 
 async def decide_suspensions(context: PageRequest) -> Response:
     """Release or refuse the pending suspensions that the user was shown."""
-    decision, why, expected = form_field(context, "decision"), form_reason(context), parse_number(form_field(context, "expected"))
+    decision, why, expected = (
+        form_field(context, "decision"),
+        form_reason(context),
+        parse_number(form_field(context, "expected")),
+    )
     if decision not in ("release", "refuse"):
         return await _render(context, 422, problem=("suspensions-decision", "Choose what to do"))
     if not why:
@@ -108,7 +112,11 @@ async def decide_suspensions(context: PageRequest) -> Response:
 
 async def decide_file(context: PageRequest) -> Response:
     """Release or discard a held file."""
-    name, decision, why = str(context.request.path_params["name"]), form_field(context, "decision"), form_reason(context)
+    name, decision, why = (
+        str(context.request.path_params["name"]),
+        form_field(context, "decision"),
+        form_reason(context),
+    )
     form_id = form_field(context, "place", 20) or "file-1"
     if decision not in file_decisions.DECISION_LABELS:
         return await _render(context, 422, problem=(f"{form_id}-decision", "Choose what to do"))

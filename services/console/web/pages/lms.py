@@ -6,6 +6,7 @@ from typing import Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.access.rights import Right
+from services.console.web.context import Page, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
@@ -13,10 +14,9 @@ from services.console.web.page_helpers import (
     fetch_optional_json,
     form_reason,
 )
-from services.console.web.context import Page, PageRequest
-from shared.attention.issues import IssueKind
 from shared.config import TrustConfig
 from shared.contracts import accounts, common, outbound
+from shared.contracts.issues import IssueKind
 from shared.network.service_client import RefusedError
 
 SUCCESS_MESSAGE: Final = "The LMS is tried again now. Load this page again in a minute to see what came of it."

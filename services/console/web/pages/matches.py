@@ -4,21 +4,21 @@ from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
 
+from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
     fetch_json,
     fetch_optional,
     fetch_optional_json,
-    load_person_hasher,
-    parse_number,
     form_field,
     form_reason,
+    load_person_hasher,
+    parse_number,
 )
-from services.console.web.context import Page, PageError, PageRequest
+from shared.common.json_types import Json
 from shared.contracts import accounts
 from shared.contracts.people import SEARCH_PEOPLE
-from shared.json_types import Json
 from shared.network.service_client import RefusedError
 
 REASONS: Final = {
@@ -76,7 +76,10 @@ async def find(context: PageRequest) -> Response:
 
 async def _render_list(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     variables = {"older": "", "paged": False, "staff": "", "problem": None, "away": False} | extra
-    open_matches, hash_person = await fetch_json(context, accounts.LIST_MATCHES.at(context.vpd)), await load_person_hasher(context)
+    open_matches, hash_person = (
+        await fetch_json(context, accounts.LIST_MATCHES.at(context.vpd)),
+        await load_person_hasher(context),
+    )
     people = [
         {"handle": hash_person(match["person_id"]), "person_id": match["person_id"], "why": _reason_text(match)}
         | {"accounts": len(match["candidates"])}
@@ -129,7 +132,9 @@ async def undo(context: PageRequest) -> Response:
     """Undo a link."""
     link, why = await _fetch_link(context), form_reason(context)
     if not why:
-        return context.page("people/match_undo.html", 422, trust=context.trust, one=link, problem=("undo-why", REASON_REQUIRED_MESSAGE))
+        return context.page(
+            "people/match_undo.html", 422, trust=context.trust, one=link, problem=("undo-why", REASON_REQUIRED_MESSAGE)
+        )
     return await _submit_decision(context, link["person_id"], "undo", why, "", None)
 
 
@@ -138,13 +143,21 @@ async def confirm_undo(context: PageRequest) -> Response:
     return context.page("people/match_undo.html", trust=context.trust, one=await _fetch_link(context), problem=None)
 
 
-async def _submit_decision(context: PageRequest, person_id: str, verdict: str, why: str, lms_id: str, match: Json | None) -> Response:
+async def _submit_decision(
+    context: PageRequest, person_id: str, verdict: str, why: str, lms_id: str, match: Json | None
+) -> Response:
     fields: dict[str, Any] = {"decision": verdict, "lms_id": lms_id}
     try:
-        await call_action(context, accounts.DECIDE_MATCH.at(context.vpd, person_id), who=context.caller.who, why=why, **fields)
+        await call_action(
+            context, accounts.DECIDE_MATCH.at(context.vpd, person_id), who=context.caller.who, why=why, **fields
+        )
     except RefusedError as error:
         if match is None:
-            linked = {"person_id": person_id, "handle": _person_hash(context), "number": parse_number(form_field(context, "n"), MAX_DECISION_NUMBER)}
+            linked = {
+                "person_id": person_id,
+                "handle": _person_hash(context),
+                "number": parse_number(form_field(context, "n"), MAX_DECISION_NUMBER),
+            }
             problem = ("undo-why", error.sentence)
             return context.page("people/match_undo.html", 409, trust=context.trust, one=linked, problem=problem)
         return await _render_match(context, match, 409, problem=("decide-why", error.sentence))
@@ -190,7 +203,9 @@ async def _fetch_decisions(
 
 async def _render_match(context: PageRequest, match: Json, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     variables = {"problem": None, "field": ""} | extra
-    choices = [(f"link:{candidate['lms_id']}", f"Account {candidate['lms_id']} is theirs") for candidate in match["candidates"]]
+    choices = [
+        (f"link:{candidate['lms_id']}", f"Account {candidate['lms_id']} is theirs") for candidate in match["candidates"]
+    ]
     return context.page(
         "people/match.html",
         status,
@@ -224,7 +239,11 @@ def _with_field_revealed(match: Json, shown: Json, field: str) -> Json:
     revealed = {candidate["lms_id"]: candidate["account"].get(field, "") for candidate in shown["candidates"]}
     person = match["person"] | ({field: shown["person"][field]} if field in shown["person"] else {})
     accounts = [
-        candidate | {"account": candidate["account"] | ({field: revealed[candidate["lms_id"]]} if field in candidate["account"] else {})}
+        candidate
+        | {
+            "account": candidate["account"]
+            | ({field: revealed[candidate["lms_id"]]} if field in candidate["account"] else {})
+        }
         for candidate in match["candidates"]
         if candidate["lms_id"] in revealed
     ]

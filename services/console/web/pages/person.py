@@ -7,12 +7,12 @@ from typing import Any, Final
 from starlette.responses import JSONResponse, Response
 
 from services.console import subject_access
+from services.console.web.context import PageError, PageRequest
+from services.console.web.downloads import attachment_headers, csv_response
+from services.console.web.formatting import explain_code_field
 from services.console.web.page_helpers import (
     load_person_hasher,
 )
-from services.console.web.downloads import attachment_headers, csv_response
-from services.console.web.context import PageError, PageRequest
-from services.console.web.formatting import explain_code_field
 from shared.contracts import common
 from shared.contracts.people import SEARCH_PEOPLE
 from shared.network.service_client import NotFoundError, ServiceError
@@ -61,7 +61,9 @@ async def reveal(context: PageRequest) -> Response:
     if not export["services"]:
         return _render(context, 422, problem=("number", "Nothing is held of anybody with this number"))
     if not why:
-        return _render(context, 422, export=export, problem=("why", "Say why you need it, for example a request's number"))
+        return _render(
+            context, 422, export=export, problem=("why", "Say why you need it, for example a request's number")
+        )
     form = context.form.get("as", "page")
     action = f"downloaded a person's file ({form})" if form in _DOWNLOAD_FORMATS else "revealed a person's file"
     await _record_audit(context, action, person_id, why)
@@ -102,7 +104,9 @@ async def _record_audit(context: PageRequest, action: str, person_id: str, why: 
 
 
 def _as_json(_: PageRequest, export: dict[str, Any]) -> Response:
-    return JSONResponse(export, headers=attachment_headers(subject_access.make_file_name(export, "json", _created_at(export))))
+    return JSONResponse(
+        export, headers=attachment_headers(subject_access.make_file_name(export, "json", _created_at(export)))
+    )
 
 
 def _as_csv(_: PageRequest, export: dict[str, Any]) -> Response:
@@ -111,7 +115,9 @@ def _as_csv(_: PageRequest, export: dict[str, Any]) -> Response:
 
 
 def _as_html(context: PageRequest, export: dict[str, Any]) -> Response:
-    html = context.site.templates.get_template("people/download.html").render(trust=context.trust, file=_display_export(export))
+    html = context.site.templates.get_template("people/download.html").render(
+        trust=context.trust, file=_display_export(export)
+    )
     headers = attachment_headers(subject_access.make_file_name(export, "html", _created_at(export)))
     return Response(html, media_type="text/html", headers=headers)
 
@@ -139,7 +145,10 @@ def _display_export(export: dict[str, Any]) -> dict[str, Any]:
         return section | {"rows": list(rows)}
 
     services = [
-        {"title": SERVICE_TITLES[service["service"]], "sections": [display_section(service["service"], entry) for entry in service["sections"]]}
+        {
+            "title": SERVICE_TITLES[service["service"]],
+            "sections": [display_section(service["service"], entry) for entry in service["sections"]],
+        }
         for service in export["services"]
     ]
     return export | {"services": services}
@@ -154,7 +163,11 @@ def _render(
     problem: tuple[str, str] | None = None,
     shown: bool = False,
 ) -> Response:
-    masked = [entry | {"title": SERVICE_TITLES[entry["service"]]} for entry in subject_access.summarise_export(export)] if export else []
+    masked = (
+        [entry | {"title": SERVICE_TITLES[entry["service"]]} for entry in subject_access.summarise_export(export)]
+        if export
+        else []
+    )
     return context.page(
         "people/person.html",
         status,

@@ -6,13 +6,13 @@ from typing import Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.peers import SERVICES
+from services.console.web.context import Page, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
     fetch_optional_json,
     form_reason,
 )
-from services.console.web.context import Page, PageRequest
 from shared.contracts import common
 from shared.network.service_client import RefusedError
 

@@ -5,15 +5,15 @@ from typing import Any, Final, Literal
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.dead_letters.validation import RecordValidator
 from services.console.dead_letters.search import Selection
+from services.console.dead_letters.validation import RecordValidator
 from services.console.domain import DeadLetterError, is_same_person
 from services.console.limits import DeadLetterLimits
-from services.console.runs.operations import list_items, list_operations, get_operation
-from services.console.runs.planning import RunOptions, BulkPlanner
+from services.console.runs.operations import get_operation, list_items, list_operations
+from services.console.runs.planning import BulkPlanner, RunOptions
 from services.console.web.access.rights import Right
-from services.console.web.pages import dead_letter_pages
 from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.pages import dead_letter_pages
 
 PAGE_SIZE: Final = 50
 MAX_PLAN_NUMBER: Final = 2**63 - 1
@@ -102,7 +102,9 @@ async def prepare(context: PageRequest) -> Response:
     """Show the form for choosing the action and rate for the selected records."""
     picked = tuple(value for name, value in sorted(context.form.items()) if name.startswith("pick-") and value)
     if context.form.get("which") != "all" and not picked:
-        return await dead_letter_pages.show_selection_error(context, "Choose at least one record, or plan for all that match")
+        return await dead_letter_pages.show_selection_error(
+            context, "Choose at least one record, or plan for all that match"
+        )
     return _render_form(context, () if context.form.get("which") == "all" else picked)
 
 
@@ -137,7 +139,9 @@ def _parse_pace(form: Mapping[str, str]) -> tuple[RunOptions, tuple[str, str] | 
     values: dict[str, int | None] = {}
     for name, (minimum, maximum, message) in _PACE_FIELDS.items():
         value = form.get(name, "").strip()
-        if value and not (value.isascii() and value.isdecimal() and len(value) < 5 and minimum <= int(value) <= maximum):
+        if value and not (
+            value.isascii() and value.isdecimal() and len(value) < 5 and minimum <= int(value) <= maximum
+        ):
             return RunOptions(), (name, message)
         values[name] = int(value) if value else None
     return RunOptions(insist=bool(form.get("insist")), **values), None
@@ -167,7 +171,9 @@ def _decision_handler(name: str, decide: _Decision) -> Page:
     async def act(context: PageRequest) -> Response:
         why = context.form.get("why", "").strip()[:1000]
         if not why:
-            return await _render_plan(context, 422, problem=(f"{name}-why", "Say why, so that others can understand it later"))
+            return await _render_plan(
+                context, 422, problem=(f"{name}-why", "Say why, so that others can understand it later")
+            )
         number = _plan_number(context)
         try:
             if name == "start":

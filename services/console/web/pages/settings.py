@@ -6,8 +6,8 @@ from typing import Any, Final
 
 from starlette.responses import Response
 
-from services.console.notices.health import list_failing_recipients
-from services.console.notices.recipients import list_hosting_channels, list_trust_channels
+from services.console.notifications.health import list_failing_recipients
+from services.console.notifications.recipients import list_hosting_channels, list_trust_channels
 from services.console.web.context import PageRequest
 from shared.errors import ConfigurationError
 from shared.esr.profile import load_profile
@@ -66,7 +66,9 @@ async def _file_kinds(context: PageRequest) -> list[tuple[str, str, str]]:
 
 def group_settings(config: dict[str, Any]) -> list[tuple[str, list[Row]]]:
     """Return the settings by section, each as a path and a formatted value."""
-    scalars = [(name, _format_value(name, value)) for name, value in config.items() if not isinstance(value, dict | list)]
+    scalars = [
+        (name, _format_value(name, value)) for name, value in config.items() if not isinstance(value, dict | list)
+    ]
     groups = [("trust", scalars)]
     for name, value in config.items():
         if isinstance(value, dict | list):

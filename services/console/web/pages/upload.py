@@ -5,13 +5,13 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web import uploads
+from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
-    record_action,
     form_field,
     form_reason,
+    record_action,
 )
-from services.console.web.context import Page, PageError, PageRequest
 from shared.contracts import ingest
 from shared.network.service_client import RefusedError, ServiceError
 

@@ -11,21 +11,30 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
-from shared.clock import Clock
-from shared.atomic_files import write_atomically
+from shared.common.atomic_files import write_atomically
+from shared.common.clock import Clock
 from shared.lms.writer_port import (
     Account,
-    OperationResult,
+    AccountSearchCriteria,
     Candidate,
     Certification,
     Evidence,
     Finding,
     HierarchyItem,
     JobAssignment,
-    AccountSearchCriteria,
+    OperationResult,
 )
 
-_ACCOUNT_COLUMNS: Final = ("idnumber", "username", "firstname", "middlename", "lastname", "email", "auth", "account_type")
+_ACCOUNT_COLUMNS: Final = (
+    "idnumber",
+    "username",
+    "firstname",
+    "middlename",
+    "lastname",
+    "email",
+    "auth",
+    "account_type",
+)
 _JOB_COLUMNS: Final = (
     "idnumber",
     "user_idnumber",
@@ -128,7 +137,9 @@ class FilesDriver:
         header = (*_ACCOUNT_COLUMNS, *(f"profile_{name}" for name in names))
         return await self._write(operation, header, [_account_row(account, names) for account in accounts])
 
-    async def _write(self, operation: str, header: Sequence[str], rows: Sequence[Sequence[str]]) -> list[OperationResult]:
+    async def _write(
+        self, operation: str, header: Sequence[str], rows: Sequence[Sequence[str]]
+    ) -> list[OperationResult]:
         if rows:
             await asyncio.to_thread(self._write_file, operation, header, rows)
         return [OperationResult("accepted")] * len(rows)

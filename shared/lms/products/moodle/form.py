@@ -61,7 +61,11 @@ def batch_entries(entries: Sequence[tuple[Key, UserEntry]], variables: int) -> I
     for item in entries:
         pairs = item[1].pairs(MAX_ACCOUNTS_PER_CALL)
         entry_size = _encoded_size(pairs)
-        if batch and (count + len(pairs) > variables or size + entry_size > MAX_FORM_BYTES // 2 or len(batch) == MAX_ACCOUNTS_PER_CALL):
+        if batch and (
+            count + len(pairs) > variables
+            or size + entry_size > MAX_FORM_BYTES // 2
+            or len(batch) == MAX_ACCOUNTS_PER_CALL
+        ):
             yield batch
             batch, count, size = [], FIXED_VARIABLE_COUNT, 0
         batch.append(item)

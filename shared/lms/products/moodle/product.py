@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from shared.lms.product import Capability, Driver, Feed, Product, ReadLock, FeedContent
+from shared.lms.product import Capability, Driver, Feed, FeedContent, Product, ReadLock
 from shared.lms.products.moodle.settings import MoodleSiteSettings
 from shared.lms.settings import Routing
 

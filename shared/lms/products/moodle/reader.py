@@ -4,7 +4,7 @@ import hashlib
 from datetime import UTC, datetime, time, timedelta
 from typing import Any, Final
 
-from shared.clock import LONDON
+from shared.common.clock import LONDON
 from shared.errors import LmsUnavailableError
 from shared.events import ListedCertification
 from shared.lms.contexts import ReaderContext
@@ -48,7 +48,9 @@ class CompletionReader:
             progress = None
         first = self._find_first_second(last, progress)
         await self._report.check()
-        rows = [row for row in await self._report.fetch_rows(first, last) if row.user.startswith(f"{self._context.vpd}-")]
+        rows = [
+            row for row in await self._report.fetch_rows(first, last) if row.user.startswith(f"{self._context.vpd}-")
+        ]
         unseen = await store.find_unseen_rows(sorted(rows))
         for start in range(0, min(len(unseen), MAX_ROWS_PER_POLL), ROWS_PER_FILE):
             seconds = await self._times.resolve(unseen[start : start + ROWS_PER_FILE], first, last)

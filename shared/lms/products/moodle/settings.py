@@ -2,7 +2,7 @@
 
 from pydantic import Field
 
-from shared.config_types.days import Day
+from shared.common.config_types.days import Day
 from shared.lms.settings import Section, SiteSettings
 
 

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from shared.errors import LmsUnavailableError
-from shared.lms.products.moodle.form import UserEntry, Key, fits_in_form, batch_entries, users_form
+from shared.lms.products.moodle.form import Key, UserEntry, batch_entries, fits_in_form, users_form
 from shared.lms.web_services import errors as moodle_errors
 from shared.lms.web_services.client import MoodleClient, Verdict
 

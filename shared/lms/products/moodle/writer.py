@@ -26,7 +26,15 @@ from shared.lms.products.moodle.plugin_client import MoodlePlugin
 from shared.lms.products.moodle.settings import MoodleSiteSettings
 from shared.lms.products.moodle.write_calls import MoodleWriter
 from shared.lms.web_services.client import MoodleClient
-from shared.lms.writer_port import Account, OperationResult, Candidate, Certification, Evidence, Finding, AccountSearchCriteria
+from shared.lms.writer_port import (
+    Account,
+    AccountSearchCriteria,
+    Candidate,
+    Certification,
+    Evidence,
+    Finding,
+    OperationResult,
+)
 
 MIN_COMMIT_DELAY_SECONDS: Final = 60.0
 """The minimum time to allow for a call that is still running at the site after it timed out."""
@@ -61,7 +69,9 @@ class MoodleRest:
         )
         self._search = MoodleSearch(self._call, settings.moodle.known_user, _load_zone(settings.time_zone))
         self._writer = MoodleWriter(self._call)
-        self._accounts = AccountSynchroniser(self._search, self._writer, PendingWrites(self.commit_delay_seconds, clock))
+        self._accounts = AccountSynchroniser(
+            self._search, self._writer, PendingWrites(self.commit_delay_seconds, clock)
+        )
         self._locks = KeyLocks()
         self._moodle = settings.moodle
         self._plugin = MoodlePlugin(self._call, self._search)
@@ -131,7 +141,9 @@ class MoodleRest:
         results = [rejected(rules.validate_account(account, self._menus)) for account in normalised]
         valid_indexes = [index for index, result in enumerate(results) if not result.code]
         for batch in _batches_without_duplicates([normalised[index].idnumber for index in valid_indexes]):
-            desired = {normalised[valid_indexes[position]].idnumber: normalised[valid_indexes[position]] for position in batch}
+            desired = {
+                normalised[valid_indexes[position]].idnumber: normalised[valid_indexes[position]] for position in batch
+            }
             async with self._locks.hold(key for account in desired.values() for key in _lock_keys(account)):
                 batch_results = await operation(desired)
             for position in batch:

@@ -6,19 +6,19 @@ from typing import Any, Final
 
 import httpx2
 
+from shared.common.json_types import Json
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
-from shared.json_types import Json
 from shared.lms.responses import create_connection_error, raise_for_refusal
 from shared.lms.writer_port import (
     Account,
-    OperationResult,
+    AccountSearchCriteria,
     Candidate,
     Certification,
     Evidence,
     Finding,
     HierarchyItem,
     JobAssignment,
-    AccountSearchCriteria,
+    OperationResult,
 )
 from shared.network.http_client import create_external_client
 
@@ -54,7 +54,9 @@ class SandboxDriver:
 
     async def reactivate(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Reactivate accounts."""
-        return await self._send_operations([{"operation": "reactivate", "idnumber": idnumber} for idnumber in idnumbers])
+        return await self._send_operations(
+            [{"operation": "reactivate", "idnumber": idnumber} for idnumber in idnumbers]
+        )
 
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
         """Give an account another idnumber, whatever it has now."""
@@ -71,11 +73,15 @@ class SandboxDriver:
 
     async def withdraw_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         """Withdraw completions."""
-        return await self._send_operations([_completion_payload(item) | {"operation": "withdraw_completion"} for item in certifications])
+        return await self._send_operations(
+            [_completion_payload(item) | {"operation": "withdraw_completion"} for item in certifications]
+        )
 
     async def withdraw_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         """Withdraw evidence."""
-        return await self._send_operations([_evidence_payload(item) | {"operation": "withdraw_evidence"} for item in evidence])
+        return await self._send_operations(
+            [_evidence_payload(item) | {"operation": "withdraw_evidence"} for item in evidence]
+        )
 
     async def put_hierarchy(self, items: Sequence[HierarchyItem]) -> list[OperationResult]:
         """Create or change organisations and positions."""
@@ -119,7 +125,10 @@ class SandboxDriver:
         await self._client.aclose()
 
     async def _send_operations(self, operations: Sequence[Mapping[str, Any]]) -> list[OperationResult]:
-        calls = [operations[first : first + MAX_OPERATIONS_PER_CALL] for first in range(0, len(operations), MAX_OPERATIONS_PER_CALL)]
+        calls = [
+            operations[first : first + MAX_OPERATIONS_PER_CALL]
+            for first in range(0, len(operations), MAX_OPERATIONS_PER_CALL)
+        ]
         return [result for batch in calls for result in await self._post(batch)]
 
     async def _post(self, operations: Sequence[Mapping[str, Any]]) -> list[OperationResult]:

@@ -8,7 +8,7 @@ from typing import Any, Final
 import httpx2
 
 from shared.errors import BridgeError, LmsMisconfiguredError, LmsUnavailableError
-from shared.lms.products.totara.responses import LOST, TOKEN, ERROR_HIDDEN, Reply, read_reply
+from shared.lms.products.totara.responses import ERROR_HIDDEN, LOST, TOKEN, Reply, read_reply
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.responses import TOO_LARGE, create_connection_error, describe_redirect, raise_for_refusal
 from shared.network.http_client import create_external_client
@@ -28,7 +28,11 @@ _NEVER_SENT: Final = (
     httpx2.UnsupportedProtocol,
 )
 _NO_TOKEN: Final = "the LMS gives no token: check 'graphql.client_id', the client's secret and that it is enabled"  # noqa: S105
-_UNKNOWN_OUTCOME_STATUSES: Final = (HTTPStatus.INTERNAL_SERVER_ERROR, HTTPStatus.BAD_GATEWAY, HTTPStatus.GATEWAY_TIMEOUT)
+_UNKNOWN_OUTCOME_STATUSES: Final = (
+    HTTPStatus.INTERNAL_SERVER_ERROR,
+    HTTPStatus.BAD_GATEWAY,
+    HTTPStatus.GATEWAY_TIMEOUT,
+)
 
 
 class LostReplyError(LmsUnavailableError):

@@ -13,7 +13,8 @@ from fnmatch import fnmatch
 from pathlib import Path
 from typing import Protocol
 
-from shared.config_types.connections import Connection
+from shared.common.atomic_files import create_private_file
+from shared.common.config_types.connections import Connection
 from shared.errors import (
     BridgeError,
     LmsBusyError,
@@ -21,10 +22,9 @@ from shared.errors import (
     LmsUnavailableError,
     TransientError,
 )
-from shared.atomic_files import create_private_file
-from shared.saved.names import is_ignored_name
-from shared.transport.port import Remote, Session
-from shared.transport.remote import LazyRemote
+from shared.formats.parsing.names import is_ignored_name
+from shared.network.transport.port import Remote, Session
+from shared.network.transport.remote import LazyRemote
 
 
 class DropFolder(Protocol):
@@ -142,7 +142,7 @@ class LocalDropFolder:
 
 
 class RemoteDropFolder:
-    """Remote folders, reached through ``shared.transport``."""
+    """Remote folders, reached through ``shared.network.transport``."""
 
     def __init__(self, remote: Remote, ready: str, reports: str) -> None:
         self._remote = remote

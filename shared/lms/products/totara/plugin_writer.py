@@ -10,7 +10,7 @@ from typing import Final
 from shared.errors import LmsMisconfiguredError
 from shared.lms.products.totara.plugin_client import MAX_ROWS_PER_CALL, MIN_PROTOCOL_VERSION, PluginClient
 from shared.lms.responses import TOO_LARGE
-from shared.lms.writer_port import OperationResult, Certification, Evidence, Finding
+from shared.lms.writer_port import Certification, Evidence, Finding, OperationResult
 
 _SUCCESS_OUTCOMES: Final = frozenset({"certified", "history", "held", "added", "withdrawn", "absent"})
 
@@ -37,9 +37,14 @@ class TotaraPlugin:
             site = await self._plugin.request("site")
         except LmsMisconfiguredError as error:
             return [Finding(error.finding, error.sentence)]
-        findings = [Finding(code, PREREQUISITE_ADVICE.get(code, "Totara lacks something the plugin needs.")) for code in site["lacks"]]
+        findings = [
+            Finding(code, PREREQUISITE_ADVICE.get(code, "Totara lacks something the plugin needs."))
+            for code in site["lacks"]
+        ]
         if site["protocol"] < MIN_PROTOCOL_VERSION:
-            findings.append(Finding("plugin-old", "The ESR Bridge plugin in Totara is too old: install this release's."))
+            findings.append(
+                Finding("plugin-old", "The ESR Bridge plugin in Totara is too old: install this release's.")
+            )
         if site["time_zone"] != self._zone:
             findings.append(
                 Finding(
@@ -95,7 +100,9 @@ class TotaraPlugin:
                 continue
             start += len(batch)
             results += [
-                OperationResult("applied") if item["outcome"] in _SUCCESS_OUTCOMES else OperationResult("rejected", item["code"])
+                OperationResult("applied")
+                if item["outcome"] in _SUCCESS_OUTCOMES
+                else OperationResult("rejected", item["code"])
                 for item in response["outcomes"]
             ]
         return results

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from shared.config_types.connections import Connection
-from shared.lms.product import Capability, Driver, Feed, Product, ReadLock, FeedContent
+from shared.common.config_types.connections import Connection
+from shared.lms.product import Capability, Driver, Feed, FeedContent, Product, ReadLock
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.settings import Routing
 

@@ -33,7 +33,9 @@ def normalise_account(account: Account) -> Account:
         last_name=_normalise_text(account.last_name),
         middle_names=_normalise_text(account.middle_names),
         email=account.email.strip(),
-        fields=tuple(replace(profile_field, value=_normalise_text(profile_field.value)) for profile_field in account.fields),
+        fields=tuple(
+            replace(profile_field, value=_normalise_text(profile_field.value)) for profile_field in account.fields
+        ),
     )
 
 
@@ -104,7 +106,11 @@ def validate_job(job: JobAssignment) -> str:
 
 def validate_item(item: HierarchyItem) -> str:
     """Return the code of an organisation's or position's first validation error, or an empty string."""
-    parts = ((item.idnumber, 100, "item-missing"), (item.full_name, MAX_TEXT_LENGTH, "name-blank"), (item.parent, 100, ""))
+    parts = (
+        (item.idnumber, 100, "item-missing"),
+        (item.full_name, MAX_TEXT_LENGTH, "name-blank"),
+        (item.parent, 100, ""),
+    )
     return _first_error(parts) or ("own-parent" if item.parent == item.idnumber else "")
 
 

@@ -5,7 +5,7 @@ from typing import Literal
 
 from pydantic import Field
 
-from shared.config_types.connections import Connection
+from shared.common.config_types.connections import Connection
 from shared.lms.settings import Section, SiteSettings
 
 

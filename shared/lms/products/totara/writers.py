@@ -54,4 +54,6 @@ async def create_upload_writer(context: Context, storage: DriverStateStorage) ->
 
 
 def _create_plugin_client(context: Context) -> PluginClient:
-    return create_plugin_client(context.settings, context.open_secret(context.settings.plugin_secret), context.transport)
+    return create_plugin_client(
+        context.settings, context.open_secret(context.settings.plugin_secret), context.transport
+    )

@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.embedded import as_role
 from shared.accounting import Fate
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.db.engine import make_engine
 from shared.db.facts import FactStore
 from shared.db.ledger import OutcomeLedger

@@ -13,9 +13,9 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from shared.accounting import Fate
+from shared.common.transient_errors import is_transient
 from shared.db.facts import StoreResult
 from shared.facts import Deletion, Fact, Version
-from shared.transient_errors import is_transient
 from tests.integration.db.storage.conftest import FACTS, _trusts, fact, live, save
 
 

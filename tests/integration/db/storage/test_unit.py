@@ -5,8 +5,9 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from services.outbound.locks import trust_lock
-from shared import events, outcomes
+from shared import events
 from shared.accounting import Fate
+from shared.contracts import outcomes
 from shared.db.unit_of_work import MAX_REASON_LENGTH, UnitOfWorkFactory, describe_error
 from shared.errors import LmsUnavailableError, RecordError
 from shared.events import Cause

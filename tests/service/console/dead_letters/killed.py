@@ -11,7 +11,7 @@ import msgspec
 from services.console.limits import DeadLetterLimits
 from services.console.runs.planning import BulkPlanner
 from services.console.runs.running import BulkRunner
-from shared.clock import LONDON, FixedClock
+from shared.common.clock import LONDON, FixedClock
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker

@@ -15,17 +15,18 @@ from esrbridge.embedded import as_role
 from services.console import audit, store
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.age import AgeMonitor
-from services.console.dead_letters.validation import RecordValidator
 from services.console.dead_letters.search import Search, Selection
+from services.console.dead_letters.validation import RecordValidator
 from services.console.handlers import ConsoleHandlers
 from services.console.limits import DeadLetterLimits
 from services.console.runs.planning import BulkPlanner
 from services.console.runs.running import BulkRunner
 from services.console.schema import ITEMS, LETTERS
-from shared import outcomes, records
+from shared import records
 from shared.accounting import Block, Fate, LineFate, block_of
-from shared.clock import LONDON, FixedClock
+from shared.common.clock import LONDON, FixedClock
 from shared.config import BridgeConfig
+from shared.contracts import outcomes
 from shared.db.engine import make_engine
 from shared.db.outbox import Outbox
 from shared.db.unit_of_work import UnitOfWorkFactory

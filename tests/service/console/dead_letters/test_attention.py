@@ -5,8 +5,8 @@ from datetime import timedelta
 
 from services.console import attention
 from services.console.dead_letters.search import Search, Selection
-from shared.attention.issues import IssueKind
 from shared.config import TrustConfig
+from shared.contracts.issues import IssueKind
 from tests.service.console.dead_letters.rig import NOON, OPEN, VPD, Rig, rigged
 
 
@@ -28,4 +28,7 @@ async def test_open_letters_need_somebody_unless_they_are_held_on_purpose_and_so
         assert await told(rig) == {(IssueKind.DEAD_LETTERS, 7, "")}
         rig.clock.set(NOON + timedelta(hours=2))
         await rig.planner.plan(VPD, "discard", OPEN, "ann", "an old test file")
-        assert {(what, number) for what, number, _ in await told(rig)} == {(IssueKind.DEAD_LETTERS, 11), (IssueKind.REPLAYS, 1)}
+        assert {(what, number) for what, number, _ in await told(rig)} == {
+            (IssueKind.DEAD_LETTERS, 11),
+            (IssueKind.REPLAYS, 1),
+        }

@@ -19,7 +19,7 @@ from services.console.runs.planning import RunOptions
 from services.outbound.lms.circuit import MAX_BACKOFF_SECONDS
 from services.people.handlers import PeopleHandlers
 from shared import events
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory

@@ -21,10 +21,10 @@ from services.console.web.access.oidc import IdentityProvider
 from services.console.web.access.rights import Caller
 from services.console.web.access.sessions import SessionStore
 from services.console.web.app import create_pages_app
-from services.console.web.headers import SecurityHeaders
 from services.console.web.context import ConsoleContext
+from services.console.web.headers import SecurityHeaders
 from shared import records
-from shared.clock import LONDON, FixedClock
+from shared.common.clock import LONDON, FixedClock
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings, RoleName
 from shared.db.engine import TrustReader, make_engine

@@ -9,14 +9,12 @@ import pytest
 from sqlalchemy import insert, text
 from sqlalchemy.exc import DBAPIError
 
-from services.console import audit
-from services.console import store
-from services.console import audit_trail
+from services.console import audit, audit_trail, store
 from services.console.audit import DeadLetterAction
-from services.console.search_hashes import hash_staff_number
+from services.console.audit_trail import AuditCursor, AuditFilter
 from services.console.schema import AUDIT_EVENTS
-from services.console.audit_trail import AuditFilter, AuditCursor
-from shared.spreadsheets import write_csv
+from services.console.search_hashes import hash_staff_number
+from shared.formats.spreadsheets import write_csv
 from tests.service.console.web.rig import Web, web
 
 AUDIT = "/trusts/991/audit"
@@ -161,7 +159,11 @@ async def test_who_looked_at_a_persons_file_is_found_without_the_number_in_an_ad
     async with site.site.work.engine.begin() as connection:
         key = await store.get_or_create_staff_key(connection, "991")
     await site.site.sessions.record_audit(
-        "991", "looks-at-files", "revealed a person's file", subject=hash_staff_number(key, "991", "1000001"), why="request 12"
+        "991",
+        "looks-at-files",
+        "revealed a person's file",
+        subject=hash_staff_number(key, "991", "1000001"),
+        why="request 12",
     )
     found = await site.form(AUDIT, AUDIT, person="1000001")
     assert (found.status_code, "1000001" in found.headers["location"]) == (303, False)

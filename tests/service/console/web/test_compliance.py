@@ -19,8 +19,8 @@ from sqlalchemy import text
 from esrbridge.embedded import as_role
 from services.competency.compliance.api import add_compliance_routes
 from services.console.web.app import create_pages_app
-from services.console.web.pages.compliance.query import UNASSIGNED, ComplianceQuery
 from services.console.web.pages.compliance.plot import HEIGHT, WIDTH, build_plot
+from services.console.web.pages.compliance.query import UNASSIGNED, ComplianceQuery
 from shared.db.engine import TrustReader, make_engine
 from shared.network.service_client import ServiceClient
 from tests.service.console.web.rig import ADDRESS, Web, web

@@ -87,7 +87,9 @@ async def test_one_field_of_both_is_revealed_for_a_reason_that_is_written_down_o
     assert answer.text.count(">hidden<") == 6
     assert (await site.deeds())[before:] == [("991", "person-1", "revealed", "last_name", "compares the names")] * 2
     async with site.site.work.engine.connect() as connection:
-        subjects = list(await connection.scalars(select(AUDIT_EVENTS.c.subject).order_by(AUDIT_EVENTS.c.id.desc()).limit(2)))
+        subjects = list(
+            await connection.scalars(select(AUDIT_EVENTS.c.subject).order_by(AUDIT_EVENTS.c.id.desc()).limit(2))
+        )
     assert (len(set(subjects)), any(ONE in one or OTHER in one for one in subjects)) == (2, False)
 
 

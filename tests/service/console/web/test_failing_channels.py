@@ -1,6 +1,6 @@
 """The settings page names the recipients that notifications do not reach."""
 
-from services.console.notices.notifier import Notifier
+from services.console.notifications.notifier import Notifier
 from shared.config import TrustConfig
 from shared.config.console import ConsoleSettings
 from tests.service.console.web.rig import ADDRESS, web

@@ -13,8 +13,8 @@ from openpyxl import Workbook, load_workbook
 
 from services.console.web.pages.mappings.naming import DisplayNames
 from services.console.web.pages.mappings.sheet import HEADINGS, SheetError, read, to_rows
-from shared.config.mappings import Acceptance, MappingSet, MappingRow, mappings_from_json
-from shared.spreadsheets import write_csv
+from shared.config.mappings import Acceptance, MappingRow, MappingSet, mappings_from_json
+from shared.formats.spreadsheets import write_csv
 from tests.service.console.web.rig import Web, web
 from tests.service.console.web.test_mappings import CONTENT, FIRE, HERE, MAPPINGS, SGA, drafted, sealed
 

@@ -11,9 +11,9 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from services.console.web.pages.mappings.effects import describe_effects
-from services.console.web.pages.mappings.lines import FIELDS, form_values, read_form, content_hash, with_row
+from services.console.web.pages.mappings.lines import FIELDS, content_hash, form_values, read_form, with_row
 from services.console.web.uploads import Upload, parse_form
-from shared.config.mappings import Acceptance, MappingRow, mappings_to_json, mappings_from_json, mappings_from_yaml
+from shared.config.mappings import Acceptance, MappingRow, mappings_from_json, mappings_from_yaml, mappings_to_json
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import Web, web
 from tests.service.console.web.test_completions import text_of, with_services

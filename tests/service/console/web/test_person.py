@@ -13,9 +13,9 @@ from fastapi import FastAPI
 from sqlalchemy import select
 
 from services.console.dead_letters.actions import DeadLetterCommands
-from services.console.subject_access_api import make_person_router
-from services.console.subject_access import SERVICES
 from services.console.schema import AUDIT_EVENTS
+from services.console.subject_access import SERVICES
+from services.console.subject_access_api import make_person_router
 from tests.service.console.web.rig import FIELDS, Web, web
 
 PERSON = "/trusts/991/person"
@@ -108,7 +108,9 @@ async def test_a_code_stands_with_what_it_means_and_what_to_do_where_people_read
 
 async def test_records_that_failed_are_in_it_by_any_of_the_persons_numbers_with_every_edit(site: Web) -> None:
     await site.letter()
-    await DeadLetterCommands(site.site.work, "person-1").edit("991", "letter-1", {"last_name": "Mended"}, "typing error")
+    await DeadLetterCommands(site.site.work, "person-1").edit(
+        "991", "letter-1", {"last_name": "Mended"}, "typing error"
+    )
     held(site, "E-ONLY", people=[FACTS | {"rows": [{"data": {"employee_number": ID}}]}])
     site.said["people/people"] = []
     shown = await site.form(PERSON, f"{PERSON}/file", person="E-ONLY", why="request 12", **{"as": "json"})

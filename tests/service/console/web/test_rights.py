@@ -15,7 +15,7 @@ from services.console.web.access.rights import API, PAGES, ROLES, Caller, OpenAc
 from services.console.web.headers import SecurityHeaders
 from shared.config.console import RoleName
 from shared.messaging.memory import MemoryBroker
-from shared.service.component import Context
+from shared.platform.service.component import Context
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import Web, web
 from tests.service.harness import bearer

@@ -7,8 +7,8 @@ from sqlalchemy import text
 
 from sandbox.lms.validation import SandboxResult
 from services.outbound.attention import find_issues
-from shared.attention.issues import IssueKind
 from shared.config import TrustConfig
+from shared.contracts.issues import IssueKind
 from tests.service.outbound.accounts.conftest import many
 from tests.service.outbound.bench import VPD, OutboundBench, somebody
 from tests.service.outbound.conftest import Open

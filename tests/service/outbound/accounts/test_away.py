@@ -13,11 +13,11 @@ from services.outbound.lms.circuit import MAX_BACKOFF_SECONDS
 from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.trust_reconciler import TrustReconciler
 from shared import events
+from shared.common.transient_errors import get_error_code
 from shared.db.engine import make_engine
 from shared.errors import LmsBusyError, LmsUnavailableError
 from shared.lms.responses import create_connection_error
-from shared.lms.writer_port import OperationResult, Finding
-from shared.transient_errors import get_error_code
+from shared.lms.writer_port import Finding, OperationResult
 from tests.service.outbound.bench import VPD, OutboundBench, somebody
 from tests.service.outbound.conftest import Open
 

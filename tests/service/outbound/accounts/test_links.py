@@ -11,15 +11,14 @@ from sqlalchemy import text
 
 from sandbox.lms.operations import Adopt, EnsureAccount, Reactivate, Suspend
 from sandbox.lms.site import SandboxLms
-from services.outbound.accounts import commands
-from services.outbound.accounts import match_store
+from services.outbound.accounts import commands, match_store
 from services.outbound.accounts.directory import Directory
 from services.outbound.accounts.match_store import AuditedDecision
 from shared import events
 from shared.config.accounts import DirectorySettings
 from shared.errors import DecisionError, DirectoryUnavailableError
 from shared.lms.products.sandbox.writer import SandboxDriver
-from shared.lms.writer_port import Candidate, AccountSearchCriteria
+from shared.lms.writer_port import AccountSearchCriteria, Candidate
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, outbound_bench, somebody
 
 Open = Callable[..., AbstractAsyncContextManager[OutboundBench]]
@@ -246,7 +245,9 @@ async def test_decisions_come_in_pages_and_those_on_accounts_alone_so_that_any_l
             for number in range(4):
                 other = AuditedDecision(f"L{number}", "resend", "a.nother", "lost", {})
                 await match_store.record_decision(connection, VPD, other, now)
-                await match_store.record_decision(connection, VPD, AuditedDecision("9000009", "link", "rule", "all-agree", {}), now)
+                await match_store.record_decision(
+                    connection, VPD, AuditedDecision("9000009", "link", "rule", "all-agree", {}), now
+                )
             everything = await commands.list_decisions(connection, VPD)
             assert [one["number"] for one in everything] == sorted((one["number"] for one in everything), reverse=True)
             of_accounts = [one for one in everything if one["decision"] == "link"]

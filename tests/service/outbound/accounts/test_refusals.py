@@ -30,7 +30,9 @@ class Moody:
             said = one.model_dump_json()
             self.asked[said] += 1
             refuses = random.Random(f"{self._seed}{said}").random() < 0.4
-            answers += [SandboxResult(status="rejected", code="refused", reason="no")] if refuses else self._apply([one])
+            answers += (
+                [SandboxResult(status="rejected", code="refused", reason="no")] if refuses else self._apply([one])
+            )
         return answers
 
 

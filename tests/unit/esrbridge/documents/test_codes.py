@@ -5,8 +5,8 @@ from pathlib import Path
 
 from esrbridge.documents.codes import advice, as_markdown
 from services.console.web import formatting
-from shared.answers.descriptions import describe_code
 from shared.codes import CompletionCode, ConfirmationCode, LmsCode, MessageCode
+from shared.contracts.confirmation_codes.descriptions import describe_code
 from shared.esr.faults import FileCode, RecordCode
 
 DOCUMENT = Path(__file__).parents[4] / "docs" / "codes.md"
@@ -32,7 +32,9 @@ def test_advice_is_found_by_code_and_empty_for_a_stranger() -> None:
 
 
 def test_the_consoles_pages_know_every_code_in_plain_words() -> None:
-    assert [one for one in ALL if (formatting.code_meaning(one), formatting.code_advice(one)) != (one.meaning, one.advice)] == []
+    assert [
+        one for one in ALL if (formatting.code_meaning(one), formatting.code_advice(one)) != (one.meaning, one.advice)
+    ] == []
 
 
 def test_a_code_of_a_completion_says_what_to_do_and_what_esr_said_what_follows_too() -> None:
@@ -47,6 +49,12 @@ def test_a_code_of_a_completion_says_what_to_do_and_what_esr_said_what_follows_t
 def test_words_on_pages_are_for_what_is_sent_where_a_file_of_ours_is_meant() -> None:
     assert formatting.explain_completion_code("F005")["advice"] != FileCode.F005.advice
     assert "`" not in formatting.explain_completion_code("F005")["advice"]
-    assert formatting.explain_code_field("outbound", "code", "R101").endswith(formatting.explain_completion_code("R101")["advice"])
+    assert formatting.explain_code_field("outbound", "code", "R101").endswith(
+        formatting.explain_completion_code("R101")["advice"]
+    )
     assert formatting.explain_code_field("console", "code", "R101").endswith(RecordCode.R101.advice)
-    assert formatting.explain_code_field("outbound", "content.last_name", "R101") == formatting.explain_code_field("outbound", "code", "LEFT") == ""
+    assert (
+        formatting.explain_code_field("outbound", "content.last_name", "R101")
+        == formatting.explain_code_field("outbound", "code", "LEFT")
+        == ""
+    )

@@ -8,11 +8,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sandbox.esr.confirmations import InvalidInboundFileError, FileConfirmation, read_confirmation
-from sandbox.esr.format import FileName, build_file, format_record, split_lines, format_midnight, split_record
+from sandbox.esr.confirmations import FileConfirmation, InvalidInboundFileError, read_confirmation
+from sandbox.esr.format import FileName, build_file, format_midnight, format_record, split_lines, split_record
 from sandbox.esr.system import SandboxEsr
 from sandbox.esr.watch import import_feed_files, watch_folders
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.errors import ConfigurationError
 
 PUBLISHED = Path(__file__).parent / "published"
@@ -167,7 +167,9 @@ def test_a_file_that_was_refused_may_be_taken_after_all(trust: Trust) -> None:
 def test_a_record_that_was_loaded_with_a_warning_is_not_refused(trust: Trust) -> None:
     warned = CFD | {"record_position": "9", "confirmed_record_type": "CMD", "echoed_reference": "12000002"}
     warned |= {"load_status": "SUCCESS", "message_type": "WARNING", "message_code": "R109", "person_id": ""}
-    name, content = ctc(1, format_record("CFH", CFH | {"records_warning": "1"}), format_record("CFD", CFD), format_record("CFD", warned))
+    name, content = ctc(
+        1, format_record("CFH", CFH | {"records_warning": "1"}), format_record("CFD", CFD), format_record("CFD", warned)
+    )
     assert trust.put(name, content) == []
     assert trust.esr.inspect().refused_records(CHANGES) == [(8, "B201")]
 
@@ -448,7 +450,9 @@ def test_a_watching_esr_reads_what_comes_back_and_writes_what_was_asked_for(trus
     assert trust.esr.inspect().refused_records(CHANGES) == [(8, "B201")]
     clock.set(NOON + timedelta(days=1))
     wanted = "CS_999_CST_CSF_20260304_00000003.DAT"
-    assert list(watch_folders(state, "999", tmp_path, max_polls=2, clock=clock)) == [f"wrote {wanted}"]  # and is not taken in
+    assert list(watch_folders(state, "999", tmp_path, max_polls=2, clock=clock)) == [
+        f"wrote {wanted}"
+    ]  # and is not taken in
     assert people(tmp_path / "from-esr" / wanted) == people(PUBLISHED / FULL)  # and nobody was invented
 
 

@@ -10,7 +10,17 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from sandbox import database
-from sandbox.esr.format import LAYOUTS, add_months, build_file, format_record, split_lines, parse_day, parse_name, split_record, parse_fields
+from sandbox.esr.format import (
+    LAYOUTS,
+    add_months,
+    build_file,
+    format_record,
+    parse_day,
+    parse_fields,
+    parse_name,
+    split_lines,
+    split_record,
+)
 from sandbox.esr.ledger import Ledger
 from sandbox.esr.system import SandboxEsr
 from shared.errors import ConfigurationError

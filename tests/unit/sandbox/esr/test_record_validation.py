@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from sandbox import database
-from sandbox.esr.format import LAYOUTS, FileName, split_lines, split_record, parse_fields
+from sandbox.esr.format import LAYOUTS, FileName, parse_fields, split_lines, split_record
 from sandbox.esr.ledger import Ledger
 from sandbox.esr.system import SandboxEsr
 

@@ -15,7 +15,7 @@ from sandbox.__main__ import main
 from sandbox.esr.format import split_lines, split_record
 from sandbox.esr.system import SandboxEsr
 from sandbox.esr.watch import import_feed_files, watch_folders
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 
 PUBLISHED = Path(__file__).parent / "published"
 FULL = "CS_999_CST_CSF_20260302_00000001.DAT"

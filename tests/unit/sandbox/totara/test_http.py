@@ -124,7 +124,9 @@ async def test_a_json_body_is_no_form(http: httpx2.AsyncClient) -> None:
 
 
 async def test_credentials_may_come_as_basic_authorization(http: httpx2.AsyncClient) -> None:
-    answer = await http.post(TOKEN_PATH, data={"grant_type": "client_credentials"}, auth=("esr-bridge", "invented-secret"))
+    answer = await http.post(
+        TOKEN_PATH, data={"grant_type": "client_credentials"}, auth=("esr-bridge", "invented-secret")
+    )
     assert "access_token" in answer.json()
 
 

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.competency.comparison.compare import ConfirmedCompletion, ElementInFile, compare
-from services.competency.meaning.training_records import Element
+from services.competency.translation.training_records import Element
 
 FULL = 20260310_00000009
 DAY, UNTIL = date(2026, 3, 3), date(2028, 3, 3)

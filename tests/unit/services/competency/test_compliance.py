@@ -12,16 +12,16 @@ from pydantic import ValidationError
 from services.competency.compliance.holdings import Holding, compute_holdings
 from services.competency.compliance.requirements import EsrRequirement, Requirements
 from services.competency.compliance.staff import to_staff
-from services.competency.compliance.status import STATUS_FILTERS, NEVER_EXPIRES, STATUSES, status_on
+from services.competency.compliance.status import NEVER_EXPIRES, STATUS_FILTERS, STATUSES, status_on
 from services.competency.compliance.targets import Target, meets_target
 from services.competency.domain import PersonState, decide
-from services.competency.meaning.catalogue import Catalogue, Definition
+from services.competency.translation.catalogue import Catalogue, Definition
 from services.people.domain import derive_person
 from shared.config.compliance import ComplianceRule, ComplianceSettings
 from shared.config.mappings import mappings_from_json
-from shared.cstf import SUBJECTS, CoreSkill
 from shared.events import Job, Person
 from shared.facts import Fact, Version
+from shared.formats.cstf import SUBJECTS, CoreSkill
 
 DAY = date(2026, 3, 3)
 FIRE = "NHS|CSTF|Fire Safety - 2 Years|"
@@ -99,7 +99,11 @@ def test_as_days_pass_a_status_only_moves_towards_expired(expires: date, day: da
 
 
 def test_the_choices_of_several_statuses_are_made_of_the_single_ones() -> None:
-    assert sorted((*STATUS_FILTERS["valid"], *STATUS_FILTERS["lacking"])) == sorted(STATUSES) == sorted(STATUS_FILTERS["all"])
+    assert (
+        sorted((*STATUS_FILTERS["valid"], *STATUS_FILTERS["lacking"]))
+        == sorted(STATUSES)
+        == sorted(STATUS_FILTERS["all"])
+    )
     assert set(STATUS_FILTERS["due"]) < set(STATUS_FILTERS["valid"])
 
 

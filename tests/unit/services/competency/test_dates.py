@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.competency.domain import Catalogue, Decision, Definition, PersonState, decide
-from shared.config.mappings import DateRules, MappingSet, Renewal, MappingRow
+from shared.config.mappings import DateRules, MappingRow, MappingSet, Renewal
 from shared.facts import Fact, Version
 
 FIRE = "3100006"

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.decision_events import publish_decision, line_outcome
+from services.competency.decision_events import line_outcome, publish_decision
 from services.competency.domain import Catalogue, Completion, Decision, Definition, decide
 from shared import config, events
 from shared.accounting import Fate

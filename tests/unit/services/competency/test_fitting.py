@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from sandbox.catalogue import COMPETENCES
 from services.competency.mappings.name_matching import CertificationMatcher, CertificationOption
 from services.competency.mappings.proposal import build_proposal
-from services.competency.meaning.catalogue import Catalogue, Definition
+from services.competency.translation.catalogue import Catalogue, Definition
 from shared.config.mappings import mappings_from_json
 from shared.events import ListedCertification
 
@@ -38,7 +38,8 @@ def fit(competence_id: str, *offers: CertificationOption) -> tuple[str, bool, st
 def test_a_whole_trust_is_proposed_by_names_and_also_by_id_numbers_alone(named: bool) -> None:
     there = [one for one in COMPETENCES if one.certification]
     offers = [
-        CertificationOption(one.certification or "", *((title(one.name), f"{one.months} month") if named else ())) for one in there
+        CertificationOption(one.certification or "", *((title(one.name), f"{one.months} month") if named else ()))
+        for one in there
     ]
     fitting = CertificationMatcher(offers, DEFINED)
     found = {one.competence_id: fitting.best_match(one) for one in DEFINED}
@@ -58,7 +59,9 @@ def test_a_whole_trust_is_proposed_by_names_and_also_by_id_numbers_alone(named: 
         (GASES, CertificationOption("X", "ward medical gases", "2 year"), "The same name"),
     ],
 )
-def test_what_people_call_a_certification_is_understood(competence_id: str, offer: CertificationOption, reason: str) -> None:
+def test_what_people_call_a_certification_is_understood(
+    competence_id: str, offer: CertificationOption, reason: str
+) -> None:
     name, sure, said = fit(competence_id, offer)
     assert (name, sure, reason in said) == ("X" if offer.name else offer.idnumber, True, True), said
 
@@ -67,9 +70,19 @@ def test_what_people_call_a_certification_is_understood(competence_id: str, offe
     ("competence_id", "offers", "name", "reason"),
     [
         (FIRE, [CertificationOption("X", "Fire", "1 year")], "X", "the LMS renews it after 1 year, ESR after 2 years"),
-        (SGC1, [CertificationOption("X", "Child protection for safeguarding", "3 year")], "X", "the name tells no level"),
+        (
+            SGC1,
+            [CertificationOption("X", "Child protection for safeguarding", "3 year")],
+            "X",
+            "the name tells no level",
+        ),
         (BLS_ADULT, [CertificationOption("X", "Resuscitation Level 2", "1 year")], "X", "does not say which kind"),
-        (CONFLICT, [CertificationOption("A", "Conflict A"), CertificationOption("B", "Conflict B")], "", "2 certifications fit: choose one"),
+        (
+            CONFLICT,
+            [CertificationOption("A", "Conflict A"), CertificationOption("B", "Conflict B")],
+            "",
+            "2 certifications fit: choose one",
+        ),
         (RESUS1, [CertificationOption("X", "Resuscitation Level 2", "1 year")], "", "no certification whose name fits"),
         (BLS_ADULT, [CertificationOption("X", "Paediatric life support L2")], "", "no certification whose name fits"),
         (FIRE, [CertificationOption("X", "Mental Health Act")], "", "no certification whose name fits"),
@@ -83,8 +96,12 @@ def test_what_is_not_certain_is_left_to_a_person_with_the_reason(
     assert (found, sure, reason in said) == (name, False, True), said
 
 
-@given(st.lists(st.builds(CertificationOption, st.text(min_size=1), st.text(), st.text() | st.just("3 year")), max_size=5))
-def test_whatever_certifications_are_called_a_proposal_names_one_of_them_or_none(offers: list[CertificationOption]) -> None:
+@given(
+    st.lists(st.builds(CertificationOption, st.text(min_size=1), st.text(), st.text() | st.just("3 year")), max_size=5)
+)
+def test_whatever_certifications_are_called_a_proposal_names_one_of_them_or_none(
+    offers: list[CertificationOption],
+) -> None:
     fitting = CertificationMatcher(offers, DEFINED)
     names = {"", *(one.idnumber for one in offers)}
     for one in DEFINED:
@@ -120,5 +137,7 @@ def test_what_esr_has_ended_is_proposed_for_the_lms_alone_as_long_as_people_hold
 
 
 def test_where_the_lms_lists_nothing_the_certifications_that_are_known_are_proposed() -> None:
-    said = build_proposal(catalogue({"competence_id": SGA1, "certification": "SGA"}, listed=False), ["FIRE-2Y"], {}, TODAY)
+    said = build_proposal(
+        catalogue({"competence_id": SGA1, "certification": "SGA"}, listed=False), ["FIRE-2Y"], {}, TODAY
+    )
     assert (said["listed"], [one["idnumber"] for one in said["certifications"]]) == (False, ["FIRE-2Y", "SGA"])

@@ -5,11 +5,11 @@ from typing import Any
 
 import pytest
 
-from services.competency.mappings.validation import MappingFinding, validate_mappings
 from services.competency.mappings.preview import changed_rows
 from services.competency.mappings.successors import propose_successors
-from services.competency.meaning.catalogue import Catalogue, Definition
-from shared.config.mappings import MappingSet, MappingRow, mappings_from_json
+from services.competency.mappings.validation import MappingFinding, validate_mappings
+from services.competency.translation.catalogue import Catalogue, Definition
+from shared.config.mappings import MappingRow, MappingSet, mappings_from_json
 from shared.events import ListedCertification
 
 TODAY = date(2026, 3, 3)
@@ -212,7 +212,10 @@ def test_a_successor_of_the_same_name_is_known_where_the_mapping_is_by_name() ->
 
 
 def test_only_mappings_that_differ_are_looked_at_unless_acceptance_does() -> None:
-    one, other = mappings_from_json({"mappings": COVERED}), mappings_from_json({"mappings": [COVERED[0], row(SAFE, "OTHER")]})
+    one, other = (
+        mappings_from_json({"mappings": COVERED}),
+        mappings_from_json({"mappings": [COVERED[0], row(SAFE, "OTHER")]}),
+    )
     assert {row.certification for row in changed_rows(one, other)} == {"SGA", "OTHER"}
     stricter = MappingSet(mappings=one.mappings, accept=mappings_from_json({"accept": [{"sources": ["own"]}]}).accept)
     assert {row.certification for row in changed_rows(one, stricter)} == {"FIRE", "SGA"}

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.confirmations.deadlines import due_at, latest_overdue_day
-from shared.clock import LONDON
+from shared.common.clock import LONDON
 from shared.config import WEEKDAYS, FileCalendar
 
 DAILY, WORKING = FileCalendar(), FileCalendar(days=("mon", "tue", "wed", "thu", "fri"), latest="09:30")

@@ -7,11 +7,11 @@ from typing import Any, get_args
 
 import yaml
 
-from shared.answers.remedies import Remedy
-from shared.answers.descriptions import OUTBOUND_ADVICE, NEXT_STEPS, describe_code
 from shared.codes import ConfirmationCode
+from shared.common.metrics.registry import Metrics
+from shared.contracts.confirmation_codes.descriptions import NEXT_STEPS, OUTBOUND_ADVICE, describe_code
+from shared.contracts.confirmation_codes.remedies import Remedy
 from shared.esr.faults import FileCode, RecordCode
-from shared.metrics.registry import Metrics
 
 ROOT = Path(__file__).parents[4]
 PAGE = (ROOT / "docs" / "confirmations.md").read_text("utf-8")

@@ -8,18 +8,18 @@ from hypothesis import strategies as st
 
 from services.confirmations.domain import (
     NO_VERSION,
-    RecordConfirmation,
+    CfdFields,
     ConfirmationDetail,
     FileConfirmation,
-    SentItem,
-    ItemOutcome,
-    CfdFields,
-    MatchResult,
     ImpliedOutcome,
-    parse_outcome,
+    ItemOutcome,
+    MatchResult,
+    RecordConfirmation,
+    SentItem,
     match_confirmations,
+    parse_outcome,
 )
-from services.confirmations.settling.file_confirmations import header_anomalies, implied_outcome
+from services.confirmations.matching.file_confirmations import header_anomalies, implied_outcome
 from shared.accounting import Fate
 from shared.facts import Version
 
@@ -30,7 +30,9 @@ def at(file_no: int = 1, line: int = 3) -> Version:
     return Version(f"CMC{file_no}.DAT", file_no, line)
 
 
-def answer(outcome: ItemOutcome = YES, file_no: int = 1, line: int = 3, *, position: int = 1, kind: str = "TCA") -> RecordConfirmation:
+def answer(
+    outcome: ItemOutcome = YES, file_no: int = 1, line: int = 3, *, position: int = 1, kind: str = "TCA"
+) -> RecordConfirmation:
     return RecordConfirmation(at(file_no, line), outcome, position, kind)
 
 
@@ -53,7 +55,9 @@ def test_anything_but_success_is_a_refusal_and_only_a_success_has_esrs_id(
     said: tuple[str, str, str, str], expected: ItemOutcome
 ) -> None:
     status, kind, code, element = said
-    heard = CfdFields(echoed_reference="R", load_status=status, message_type=kind, message_code=code, esr_record_id=element)
+    heard = CfdFields(
+        echoed_reference="R", load_status=status, message_type=kind, message_code=code, esr_record_id=element
+    )
     assert parse_outcome(heard) == expected
 
 
@@ -85,7 +89,9 @@ def test_each_turn_from_success_to_refusal_is_odd() -> None:
 
 def test_the_place_tells_two_items_of_one_reference_apart_and_else_the_type_does() -> None:
     items = [SentItem(1), SentItem(2, "withdrawal")]
-    result = match_confirmations(items, [answer(NO, line=3, position=1), answer(YES, line=4, position=2, kind="TCD")], None)
+    result = match_confirmations(
+        items, [answer(NO, line=3, position=1), answer(YES, line=4, position=2, kind="TCD")], None
+    )
     assert ([item.outcome for item in result.items], result.findings) == ([NO, YES], set())
     by_type = match_confirmations(items, [answer(YES, position=1, kind="TCD")], None)
     assert ([item.outcome.state for item in by_type.items], by_type.findings) == (
@@ -173,7 +179,9 @@ def test_the_newest_answer_to_a_file_that_says_something_counts() -> None:
         (FileConfirmation(NO_VERSION, "FAIL", "", (0, 0, 0), (0, 0, 1), True), "every_record", set()),
     ],
 )
-def test_what_is_odd_about_an_answer_to_a_file(head: FileConfirmation, detail: ConfirmationDetail, found: set[str]) -> None:
+def test_what_is_odd_about_an_answer_to_a_file(
+    head: FileConfirmation, detail: ConfirmationDetail, found: set[str]
+) -> None:
     assert header_anomalies(head, detail, confirmed=False) == found
 
 

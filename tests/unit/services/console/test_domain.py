@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 import pytest
 
-from services.console.domain import DeadLetterError, DeadLetter, check_discard, check_edit, check_replay
+from services.console.domain import DeadLetter, DeadLetterError, check_discard, check_edit, check_replay
 
 ACTIONS = [(check_replay, "replayed"), (check_discard, "discarded"), (check_edit, "edited")]
 

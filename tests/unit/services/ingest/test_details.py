@@ -6,7 +6,7 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from services.ingest.towards_esr.details import ConfirmationDetail, build_details, record_result, sanitise_text
+from services.ingest.to_esr.details import ConfirmationDetail, build_details, record_result, sanitise_text
 from shared.accounting import Fate
 from shared.esr import RecordCode, load_profile
 from shared.esr.faults import Fault

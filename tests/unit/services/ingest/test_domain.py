@@ -9,8 +9,18 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.ingest.domain import FEED_STREAM, LMS_STREAM, AbsenceCount, StreamFile, AdmissionPolicy, AdmissionDecision, is_repeat_full_file, decide_admissions, next_snapshot_time
-from shared.choices import FileStatus
+from services.ingest.domain import (
+    FEED_STREAM,
+    LMS_STREAM,
+    AbsenceCount,
+    AdmissionDecision,
+    AdmissionPolicy,
+    StreamFile,
+    decide_admissions,
+    is_repeat_full_file,
+    next_snapshot_time,
+)
+from shared.contracts.choices import FileStatus
 
 CMC = "cmc"
 FIRST = date(2026, 3, 2)
@@ -49,8 +59,12 @@ def full(seq: int = 1, status: FileStatus = "complete") -> StreamFile:
     return file(seq, status, mode="full")
 
 
-def ruled(*files: StreamFile, stream: str = FEED_STREAM, policy: AdmissionPolicy | None = None) -> list[tuple[int, str, str]]:
-    return [(one.file.seq, one.status, one.code) for one in decide_admissions(stream, files, policy or AdmissionPolicy())]
+def ruled(
+    *files: StreamFile, stream: str = FEED_STREAM, policy: AdmissionPolicy | None = None
+) -> list[tuple[int, str, str]]:
+    return [
+        (one.file.seq, one.status, one.code) for one in decide_admissions(stream, files, policy or AdmissionPolicy())
+    ]
 
 
 def applied(files: Sequence[StreamFile], rulings: Sequence[AdmissionDecision]) -> list[StreamFile]:

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from services.ingest.towards_esr import confirmation_writer
-from services.ingest.towards_esr.confirmation_writer import ConfirmationWriter
+from services.ingest.to_esr import confirmation_writer
+from services.ingest.to_esr.confirmation_writer import ConfirmationWriter
 from shared.accounting import Fate
 
 

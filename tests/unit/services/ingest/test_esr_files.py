@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from services.ingest.esr.files import EsrFileSource
-from services.ingest.source import SourceLine, FileOffset
+from services.ingest.source import FileOffset, SourceLine
 from shared.accounting import Fate
 from shared.esr import load_profile
 from shared.messaging.topology import RECORDS

@@ -8,7 +8,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.outbound.desired_state import IMMEDIATELY, suspension_date, ended_jobs, needs_directory_lookup, position_title, desired_account, desired_hierarchy_item
+from services.outbound.desired_state import (
+    IMMEDIATELY,
+    desired_account,
+    desired_hierarchy_item,
+    ended_jobs,
+    needs_directory_lookup,
+    position_title,
+    suspension_date,
+)
 from services.outbound.desired_state import desired_jobs as jobs_for
 from shared.config.accounts import AccountPolicy
 from shared.events import Cause, HierarchyChanged, Job, Person, PersonState

@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from services.outbound.desired_state import desired_account, make_idnumber
 from services.outbound.domain import AccountStep, next_step
-from services.outbound.desired_state import make_idnumber, desired_account
 from shared.config.accounts import AccountPolicy
 from shared.events import Person, PersonState
 from shared.lms.writer_port import Account

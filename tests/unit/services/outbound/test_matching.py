@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from services.outbound.accounts.matching import Match, match_account, normalise_name
 from shared.lms.account_settings import LinkSettings
-from shared.lms.writer_port import Candidate, AccountSearchCriteria
+from shared.lms.writer_port import AccountSearchCriteria, Candidate
 
 BY_NI = LinkSettings(by="ni_number", ni_number_field="nino", birth_date_field="dob")
 FERN = AccountSearchCriteria(
@@ -188,7 +188,9 @@ def test_of_100_000_pairs_with_twins_errors_and_changed_names_none_is_linked_wro
         held = {str(n): owner for n, owner in enumerate(present)}
         typed = {lms_id: misspelt(dice, owner) for lms_id, owner in held.items()}
         candidates = [account(lms_id, **told) for lms_id, told in typed.items()]
-        sought = AccountSearchCriteria(f"999-{number}", last_name=person["last"], ni_number=person["nino"], birth_date=person["dob"])
+        sought = AccountSearchCriteria(
+            f"999-{number}", last_name=person["last"], ni_number=person["nino"], birth_date=person["dob"]
+        )
         match = match_account(sought, person["first"], candidates, BY_NI)
         if match.verdict == "link":
             linked += 1
@@ -204,6 +206,8 @@ def test_where_nobody_mistyped_anything_no_operator_is_asked() -> None:
         person = human(dice)
         owners = [owner for owner in (person, twin(dice, person), human(dice)) if dice.random() < 0.7]
         candidates = [account(str(n), **owner) for n, owner in enumerate(owners)]
-        sought = AccountSearchCriteria(f"999-{number}", last_name=person["last"], ni_number=person["nino"], birth_date=person["dob"])
+        sought = AccountSearchCriteria(
+            f"999-{number}", last_name=person["last"], ni_number=person["nino"], birth_date=person["dob"]
+        )
         verdict = match_account(sought, person["first"], candidates, BY_NI).verdict
         assert verdict == ("link" if any(owner is person for owner in owners) else "new")

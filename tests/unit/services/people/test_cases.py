@@ -5,7 +5,7 @@ from datetime import date, timedelta
 import pytest
 from msgspec.structs import replace
 
-from services.people.derivation.hierarchy import OrgUnitDetails, OrgUnit, OrgUnits
+from services.people.derivation.hierarchy import OrgUnit, OrgUnitDetails, OrgUnits
 from services.people.derivation.result import DerivationRules
 from services.people.derivation.transitions import event_for_change
 from services.people.domain import derive_person
@@ -253,9 +253,13 @@ def test_what_the_job_name_says_stands_in_for_a_post_that_is_not_known() -> None
     now = on(TODAY, person(), assignment(job_name="Nursing and Midwifery Registered|Staff Nurse", position_id="P1"))
     assert (now.staff_group, now.job_role) == ("Nursing and Midwifery Registered", "Staff Nurse")
     places: OrgUnits = {
-        ("position", "P1"): OrgUnit(OrgUnitDetails(name="Ward sister", staff_group="N", job_role="S"), Version("B", 9, 1), None)
+        ("position", "P1"): OrgUnit(
+            OrgUnitDetails(name="Ward sister", staff_group="N", job_role="S"), Version("B", 9, 1), None
+        )
     }
-    known = derive_person("1", (person(), assignment(job_name="A|B", position_id="P1", position_name="x")), TODAY, places)
+    known = derive_person(
+        "1", (person(), assignment(job_name="A|B", position_id="P1", position_name="x")), TODAY, places
+    )
     assert (known.person.staff_group, known.person.job_role, known.person.position_name) == ("N", "S", "Ward sister")
     assert known.cause == events.Cause("feed", "B", 9)
 
@@ -269,7 +273,10 @@ def test_what_accounts_need_of_the_assignment_is_told() -> None:
 def test_the_ni_number_is_told_only_where_the_trust_needs_it() -> None:
     fact = person(ni_number="QQ123456C")
     assert on(TODAY, fact).ni_number == ""
-    assert derive_person("1", (fact,), TODAY, rules=DerivationRules(publish_ni_number=True)).person.ni_number == "QQ123456C"
+    assert (
+        derive_person("1", (fact,), TODAY, rules=DerivationRules(publish_ni_number=True)).person.ni_number
+        == "QQ123456C"
+    )
 
 
 # Away

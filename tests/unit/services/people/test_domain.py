@@ -437,7 +437,10 @@ def test_nothing_changes_before_the_day_that_due_names(facts: Sequence[Fact]) ->
 
 @given(slices(), days)
 def test_an_event_tells_every_difference_and_only_differences(facts: Sequence[Fact], day: date) -> None:
-    before, after = derive_person(PERSON, facts, day).person, derive_person(PERSON, facts, day + timedelta(days=2)).person
+    before, after = (
+        derive_person(PERSON, facts, day).person,
+        derive_person(PERSON, facts, day + timedelta(days=2)).person,
+    )
     event = event_for_change(before, after)
     if before == after:
         assert event is None

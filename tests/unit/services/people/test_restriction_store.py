@@ -12,7 +12,7 @@ from services.people.derivation.hierarchy import derive_org_unit
 from services.people.derivation.restriction import EVERYONE, Post, Restriction
 from services.people.derivation.result import DerivationRules
 from services.people.domain import derive_person
-from services.people.duplicates.rules import Identity, agreeing_columns, build_identity, normalise_name, choose_primary
+from services.people.duplicates.rules import Identity, agreeing_columns, build_identity, choose_primary, normalise_name
 from shared.config.people import PeopleSettings
 from shared.events import Person
 from shared.facts import Fact, Version
@@ -62,7 +62,9 @@ def test_an_employee_whose_last_job_has_lapsed_is_judged_by_it() -> None:
     rules = DerivationRules(restriction(exclude={"payrolls": ["Bank"]}))
     lapsed = assignment(start=TODAY, payroll_name="Bank", user_assignment_status="Inactive Not Worked")
     facts = (person(), assignment(end=YESTERDAY, payroll_name="Bank"), lapsed)
-    assert [derive_person("1", facts, day, rules=rules).person.state for day in (YESTERDAY, TODAY)] == ["out_of_scope"] * 2
+    assert [derive_person("1", facts, day, rules=rules).person.state for day in (YESTERDAY, TODAY)] == [
+        "out_of_scope"
+    ] * 2
 
 
 def test_one_without_a_job_is_wanted_unless_the_trust_says_whom_it_wants() -> None:

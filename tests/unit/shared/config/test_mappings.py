@@ -13,15 +13,15 @@ from shared.config.mappings import (
     Acceptance,
     AcceptanceRule,
     DateRules,
+    MappingRow,
     MappingSet,
     Renewal,
-    MappingRow,
-    mappings_to_yaml,
-    mappings_from_yaml,
     mappings_from_config,
+    mappings_from_yaml,
+    mappings_to_yaml,
 )
-from shared.cstf import SUBJECTS, CoreSkill, parse_core_skill
 from shared.errors import DecisionError
+from shared.formats.cstf import SUBJECTS, CoreSkill, parse_core_skill
 
 
 @pytest.mark.parametrize(

@@ -253,7 +253,9 @@ def test_messages_that_differ_in_one_thing_only_are_not_mixed_up(name: str, exch
 def test_more_kinds_of_message_than_are_kept_come_out_right_too() -> None:
     encoder = FrameEncoder(CHANNEL, MOST, lambda *_: False)
     said = [record(type=f"person.{number}", file_no=number) for number in range(MAX_CACHED_ENCODINGS + 10)] * 2
-    assert [encoder.encode(one) for one in said] == [FrameEncoder(CHANNEL, MOST, lambda *_: False).encode(one) for one in said]
+    assert [encoder.encode(one) for one in said] == [
+        FrameEncoder(CHANNEL, MOST, lambda *_: False).encode(one) for one in said
+    ]
 
 
 @pytest.mark.parametrize("size", [0, 1, MOST - 9, MOST - 8, MOST - 7, 3 * MOST, 1_000_000])

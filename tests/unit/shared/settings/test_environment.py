@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from shared.clock import FixedClock, SystemClock
+from shared.common.clock import FixedClock, SystemClock
 from shared.errors import ConfigurationError
 from shared.settings.environment import Settings, load_settings
 

@@ -2,12 +2,12 @@
 
 from typing import Final
 
+from services.console.web.context import PageRequest
 from services.console.web.page_helpers import (
     fetch_optional_json,
 )
-from services.console.web.context import PageRequest
+from shared.common.json_types import Json
 from shared.contracts import accounts
-from shared.json_types import Json
 
 MAX_REFERENCES: Final = 5
 
@@ -33,7 +33,11 @@ async def fetch_decisions(context: PageRequest, completion: Json) -> list[Json] 
         if fetched is None:
             return None
         relevant = [decision for decision in fetched if decision["decision"] in (*DECISION_LABELS, "resend")]
-        decisions += [decision for decision in relevant if subject in references or decision["details"].get("key") == completion["key"]]
+        decisions += [
+            decision
+            for decision in relevant
+            if subject in references or decision["details"].get("key") == completion["key"]
+        ]
     return sorted(decisions, key=lambda decision: str(decision["at"]), reverse=True)
 
 

@@ -4,12 +4,12 @@ from typing import Any, Final
 
 from starlette.responses import Response
 
+from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import (
     fetch_json,
     fetch_optional_json,
     form_field,
 )
-from services.console.web.context import PageError, PageRequest
 from shared.contracts import confirmations, outbound
 from shared.contracts.operation import AnyOperation
 from shared.network.service_client import RefusedError
@@ -69,7 +69,11 @@ async def list_unmatched(context: PageRequest) -> Response:
     after = context.asked("after")
     result = await _fetch_page(context, confirmations.LIST_ANOMALIES, after=after, limit=PAGE_SIZE)
     return context.page(
-        "completions/unmatched.html", trust=context.trust, odd=result["unmatched"], after=result["next"], paged=bool(after)
+        "completions/unmatched.html",
+        trust=context.trust,
+        odd=result["unmatched"],
+        after=result["next"],
+        paged=bool(after),
     )
 
 
@@ -84,7 +88,9 @@ async def more_cases(context: PageRequest) -> Response:
 
 
 async def _render_cases(context: PageRequest, person_id: str, key: str) -> Response:
-    result = await fetch_json(context, outbound.LIST_CASES.at(context.vpd), person_id=person_id, key=key, limit=PAGE_SIZE + 1)
+    result = await fetch_json(
+        context, outbound.LIST_CASES.at(context.vpd), person_id=person_id, key=key, limit=PAGE_SIZE + 1
+    )
     return context.page(
         "completions/cases.html",
         trust=context.trust,

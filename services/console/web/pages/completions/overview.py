@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
 
+from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
@@ -13,16 +14,15 @@ from services.console.web.page_helpers import (
     fetch_json,
     fetch_optional,
     fetch_optional_json,
-    load_person_hasher,
     form_field,
     form_reason,
+    load_person_hasher,
 )
 from services.console.web.pages.completions import lists
-from services.console.web.pages.completions.decisions import fetch_decisions, available_decisions
-from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.pages.completions.decisions import available_decisions, fetch_decisions
+from shared.common.json_types import Json
 from shared.contracts import confirmations, outbound
 from shared.contracts.people import SEARCH_PEOPLE
-from shared.json_types import Json
 from shared.network.service_client import RefusedError
 
 HISTORY_PERIOD: Final = timedelta(days=30)
@@ -59,7 +59,9 @@ async def _render_overview(context: PageRequest, status: int = 200, **extra: Any
         fetch_optional_json(context, outbound.LIST_CASES.at(context.vpd), limit=MAX_COUNTED),
     )
     needs = {
-        "refused": None if refused is None else sum(rejection.get("standing", rejection["number"]) for rejection in refused),
+        "refused": None
+        if refused is None
+        else sum(rejection.get("standing", rejection["number"]) for rejection in refused),
         "unmatched": None if unmatched is None else len(unmatched["unmatched"]),
         "overdue": None if late is None else len(late),
         "cases": None if cases is None else len(cases),
@@ -91,14 +93,21 @@ async def _render_person(context: PageRequest, number: str, status: int = 200, *
     completions: list[Json] = []
     more = False
     for person_id in ids:
-        page = await fetch_json(context, confirmations.GET_LEDGER.at(context.vpd), person_id=person_id, limit=MAX_COMPLETIONS)
+        page = await fetch_json(
+            context, confirmations.GET_LEDGER.at(context.vpd), person_id=person_id, limit=MAX_COMPLETIONS
+        )
         completions += page["completions"]
         more = more or bool(page["next"])
-    hash_person, seen = await load_person_hasher(context), {completion["person_id"] for completion in completions} or {number}
+    hash_person, seen = (
+        await load_person_hasher(context),
+        {completion["person_id"] for completion in completions} or {number},
+    )
     for person_id in sorted(seen):
         who, action = context.caller.who, "looked up completions"
         await context.site.sessions.record_audit(context.vpd, who, action, subject=hash_person(person_id))
-    return await _render_completions(context, completions, status, by_person=True, staff=number, more=more, away=people is None, **extra)
+    return await _render_completions(
+        context, completions, status, by_person=True, staff=number, more=more, away=people is None, **extra
+    )
 
 
 async def show_history(context: PageRequest) -> Response:
@@ -108,7 +117,9 @@ async def show_history(context: PageRequest) -> Response:
 
 async def _render_history(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     reference = str(context.request.path_params.get("reference") or form_field(context, "reference"))
-    page = await fetch_json(context, confirmations.GET_LEDGER.at(context.vpd), reference=reference, limit=MAX_COMPLETIONS)
+    page = await fetch_json(
+        context, confirmations.GET_LEDGER.at(context.vpd), reference=reference, limit=MAX_COMPLETIONS
+    )
     if not page["completions"]:
         raise PageError(404, "Nothing was sent under this reference.")
     return await _render_completions(context, page["completions"], status, reference=reference, **extra)
@@ -168,7 +179,9 @@ async def decide(context: PageRequest) -> Response:
         return await _render_error(context, target, 422, (f"{form_id}-why", REASON_REQUIRED_MESSAGE))
     fields: dict[str, Any] = {"decision": decision, **target}
     try:
-        await call_action(context, outbound.DECIDE_COMPLETION.at(context.vpd), who=context.caller.who, why=why, **fields)
+        await call_action(
+            context, outbound.DECIDE_COMPLETION.at(context.vpd), who=context.caller.who, why=why, **fields
+        )
     except RefusedError as error:
         return await _render_error(context, target, 409, (f"{form_id}-why", error.sentence))
     if "person_id" in target:
@@ -204,7 +217,9 @@ async def write_file(context: PageRequest) -> Response:
     if not why:
         return await _render_overview(context, 422, problem=("write-why", REASON_REQUIRED_MESSAGE))
     try:
-        done = await call_action(context, outbound.WRITE_COMPLETION_FILE.at(context.vpd), who=context.caller.who, why=why, day=day)
+        done = await call_action(
+            context, outbound.WRITE_COMPLETION_FILE.at(context.vpd), who=context.caller.who, why=why, day=day
+        )
     except RefusedError as error:
         return await _render_overview(context, 409, problem=("write-why", error.sentence))
     left = "write" if done.completions else "nothing"

@@ -6,25 +6,25 @@ from typing import Any, Final
 
 from starlette.responses import Response
 
+from services.console.web.context import Page, PageRequest
+from services.console.web.downloads import DownloadFormat, table_response
 from services.console.web.page_helpers import (
     fetch_optional_json,
 )
 from services.console.web.pages.compliance import people
+from services.console.web.pages.compliance.plot import build_plot, quarterly_change
 from services.console.web.pages.compliance.query import (
-    GROUPINGS,
     FILTER_PARAMS,
+    GROUPINGS,
     UNASSIGNED,
     ComplianceQuery,
+    describe_filters,
     fetch_compliance,
     parse_query,
-    describe_filters,
 )
-from services.console.web.pages.compliance.plot import quarterly_change, build_plot
-from services.console.web.downloads import DownloadFormat, table_response
-from services.console.web.context import Page, PageRequest
+from shared.common.json_types import Json
 from shared.contracts import compliance
-from shared.json_types import Json
-from shared.spreadsheets import Sheet
+from shared.formats.spreadsheets import Sheet
 
 VISIBLE_BARS: Final = 15
 """The number of bars shown initially and in print; the rest are collapsed."""
@@ -41,7 +41,9 @@ async def show(context: PageRequest) -> Response:
     """Show compliance by subject, organisation or staff group."""
     query, problem = parse_query(context.asked)
     statistics, months, names = await asyncio.gather(
-        fetch_compliance(context, compliance.GET_STATISTICS, by=query.by, **query.params), _fetch_trend(context, query), _fetch_filter_names(context, query)
+        fetch_compliance(context, compliance.GET_STATISTICS, by=query.by, **query.params),
+        _fetch_trend(context, query),
+        _fetch_filter_names(context, query),
     )
     target = context.trust.compliance.target_percent
     rows = [_bar_row(row, query) for row in statistics["rows"]]

@@ -5,20 +5,20 @@ from typing import Any, Final
 
 from starlette.responses import Response
 
+from services.console.web.context import PageRequest
+from services.console.web.downloads import DownloadFormat, table_response
 from services.console.web.pages.compliance.query import (
     CHOICES,
     MAX_LISTED_ROWS,
     PAGE_SIZE,
     STATUSES,
     ComplianceQuery,
+    describe_filters,
     fetch_compliance,
     parse_query,
-    describe_filters,
 )
-from services.console.web.downloads import DownloadFormat, table_response
-from services.console.web.context import PageRequest
 from shared.contracts import compliance
-from shared.spreadsheets import Sheet
+from shared.formats.spreadsheets import Sheet
 
 MAX_DOWNLOAD_ROWS: Final = 1_000_000
 COLUMNS: Final = {
@@ -44,13 +44,17 @@ async def reveal_names(context: PageRequest) -> Response:
     if problem:
         return await _render(context, query, problem)
     requested_format = context.form.get("as", "")
-    file_format: DownloadFormat | None = "xlsx" if requested_format == "xlsx" else "csv" if requested_format == "csv" else None
+    file_format: DownloadFormat | None = (
+        "xlsx" if requested_format == "xlsx" else "csv" if requested_format == "csv" else None
+    )
     subject = ", ".join((query.status, *(value for value in query.kept.values() if value)))
     action = "downloaded names of compliance" if file_format else "revealed names of compliance"
     await context.site.sessions.record_audit(context.vpd, context.caller.who, action, subject=subject, why=why)
     if file_format is None:
         return await _render(context, query, None, named=True)
-    response = await fetch_compliance(context, compliance.LIST_PEOPLE, status=query.status, reveal=True, limit=MAX_DOWNLOAD_ROWS, **query.params)
+    response = await fetch_compliance(
+        context, compliance.LIST_PEOPLE, status=query.status, reveal=True, limit=MAX_DOWNLOAD_ROWS, **query.params
+    )
     rows = [[_cell(name, row[name]) for name in COLUMNS] for row in response["rows"]]
     table = Sheet(f"{CHOICES[query.status][:18]} {response['day']}", list(COLUMNS.values()), rows)
     return table_response(f"compliance-{context.vpd}-{query.status}-{response['day']}", file_format, table)
@@ -62,9 +66,13 @@ def _cell(name: str, value: Any) -> Any:  # noqa: ANN401 - a cell
     return date.fromisoformat(value) if name == "expires_on" and value else value
 
 
-async def _render(context: PageRequest, query: ComplianceQuery, problem: tuple[str, str] | None, *, named: bool = False) -> Response:
+async def _render(
+    context: PageRequest, query: ComplianceQuery, problem: tuple[str, str] | None, *, named: bool = False
+) -> Response:
     limit = min(query.page * PAGE_SIZE, MAX_LISTED_ROWS)
-    response = await fetch_compliance(context, compliance.LIST_PEOPLE, status=query.status, reveal=named, limit=limit, **query.params)
+    response = await fetch_compliance(
+        context, compliance.LIST_PEOPLE, status=query.status, reveal=named, limit=limit, **query.params
+    )
     first = (query.page - 1) * PAGE_SIZE
     filter_names = {"organisation": next((row["organisation"] for row in response["rows"]), "")}
     return context.page(

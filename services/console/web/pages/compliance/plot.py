@@ -66,7 +66,10 @@ def build_plot(months: Sequence[Mapping[str, Any]], target: float) -> Plot | Non
         today=points[today_index],
         target=height(target),
         months=[AxisLabel(at, _short_month_name(month)) for (at, _), month in zip(points, months, strict=True)],
-        scale=[AxisLabel(height(percent), f"{percent}%") for percent in range(100, low - 1, -GRID_STEP_PERCENT * (1 + (low < 50)))],
+        scale=[
+            AxisLabel(height(percent), f"{percent}%")
+            for percent in range(100, low - 1, -GRID_STEP_PERCENT * (1 + (low < 50)))
+        ],
         words=f"{description}. The target is {target:g}%.",
     )
 

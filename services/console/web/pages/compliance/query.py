@@ -4,14 +4,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
+from services.console.web.context import PageError, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import (
     fetch_optional_json,
     parse_number,
 )
-from services.console.web.context import PageError, PageRequest
 from shared.contracts.operation import AnyOperation
-from shared.cstf import SUBJECTS
+from shared.formats.cstf import SUBJECTS
 
 GROUPINGS: Final = {"subject": "Subject", "organisation": "Organisation", "staff-group": "Staff group"}
 """The dimensions that statistics can be grouped by."""

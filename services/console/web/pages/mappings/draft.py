@@ -4,22 +4,36 @@ from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
+from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
     fetch_json,
-    parse_number,
     form_field,
     form_reason,
+    parse_number,
 )
-from services.console.web.pages.mappings.lines import DIRECTIONS, EXPIRIES, FIELDS, form_values, read_form, content_hash, with_row
+from services.console.web.pages.mappings.lines import (
+    DIRECTIONS,
+    EXPIRIES,
+    FIELDS,
+    content_hash,
+    form_values,
+    read_form,
+    with_row,
+)
 from services.console.web.pages.mappings.naming import DisplayNames, fetch_names
-from services.console.web.context import PageError, PageRequest
 from services.console.web.uploads import MAX_TEXT_FORM_BYTES
-from shared.config.mappings import MappingRow, mappings_to_json, mappings_to_yaml, mappings_from_json, mappings_from_yaml
+from shared.common.json_types import Json
+from shared.config.mappings import (
+    MappingRow,
+    mappings_from_json,
+    mappings_from_yaml,
+    mappings_to_json,
+    mappings_to_yaml,
+)
 from shared.contracts import mappings
 from shared.errors import DecisionError
-from shared.json_types import Json
 from shared.network.service_client import RefusedError
 
 CONFLICT_MESSAGE: Final = "Somebody changed the mappings meanwhile. Look at them again, then decide"
@@ -40,7 +54,9 @@ async def show_line(context: PageRequest) -> Response:
     number, row = _find_row(context, content)
     blank = dict.fromkeys(FIELDS, "") | {"direction": "both", "expiry": "lms"}
     prefilled = {name: context.asked(name) for name in ("competence_id", "competence", "certification")}
-    return await _render_form(context, number, form_values(row) if row else blank | prefilled, content_hash(content), preselect=row is None)
+    return await _render_form(
+        context, number, form_values(row) if row else blank | prefilled, content_hash(content), preselect=row is None
+    )
 
 
 async def save(context: PageRequest) -> Response:
@@ -78,7 +94,9 @@ async def remove(context: PageRequest) -> Response:
     try:
         await save_draft(context, with_row(content, number, None), why)
     except RefusedError as error:
-        return await _render_form(context, number, form_values(row), content_hash(content), 409, ("remove-why", error.sentence))
+        return await _render_form(
+            context, number, form_values(row), content_hash(content), 409, ("remove-why", error.sentence)
+        )
     return RedirectResponse(context.path("mappings", "draft", done="draft"), 303)
 
 
@@ -125,7 +143,9 @@ def _find_row(context: PageRequest, content: Json) -> tuple[int, MappingRow | No
     return (0, None) if name == NEW else (number, rows[number - 1])
 
 
-def _preserve_competence_naming(values: dict[str, str], before: MappingRow | None, display_names: DisplayNames) -> dict[str, str]:
+def _preserve_competence_naming(
+    values: dict[str, str], before: MappingRow | None, display_names: DisplayNames
+) -> dict[str, str]:
     """Return the form's fields, identifying the competence as before: by id, by name or by both."""
     if before is None or values["competence"]:
         return values
@@ -170,7 +190,12 @@ async def _render_form(
 
 
 def _render_yaml(
-    context: PageRequest, text: str, number: int, fingerprint: str, status: int = 200, problem: tuple[str, str] | None = None
+    context: PageRequest,
+    text: str,
+    number: int,
+    fingerprint: str,
+    status: int = 200,
+    problem: tuple[str, str] | None = None,
 ) -> Response:
     return context.page(
         "mappings/yaml.html", status, trust=context.trust, text=text, number=number, seen=fingerprint, problem=problem

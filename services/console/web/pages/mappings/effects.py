@@ -12,13 +12,17 @@ def describe_effects(people: Counts) -> str:
     lms, esr, evidence = people["to-lms"], people["to-esr"], people["evidence"]
     parts = []
     if lms["gain"]:
-        parts.append(f"{_count_people(lms['gain'], 'gets', 'get')} a certification in the LMS for training that ESR holds")
+        parts.append(
+            f"{_count_people(lms['gain'], 'gets', 'get')} a certification in the LMS for training that ESR holds"
+        )
     if esr["gain"]:
         parts.append(f"training that {_count_people(esr['gain'], 'has', 'have')} completed in the LMS is sent to ESR")
     if lms["lose"]:
         parts.append(f"training of {_count_people(lms['lose'])} no longer counts as the certification it counted as")
     if esr["lose"]:
-        parts.append(f"completions of {_count_people(esr['lose'])} no longer stand for the competence they stood for in ESR")
+        parts.append(
+            f"completions of {_count_people(esr['lose'])} no longer stand for the competence they stood for in ESR"
+        )
     if not parts and (evidence["gain"] or evidence["lose"]):
         parts.append(f"only evidence in the LMS changes, for {_count_people(max(evidence['gain'], evidence['lose']))}")
     if not parts:

@@ -8,8 +8,8 @@ import msgspec
 from pydantic import ValidationError
 
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
-from shared.config.mappings import PERIOD, MappingSet, MappingRow, mappings_to_json, mappings_from_json
-from shared.json_types import Json
+from shared.common.json_types import Json
+from shared.config.mappings import PERIOD, MappingRow, MappingSet, mappings_from_json, mappings_to_json
 
 Problem = tuple[str, str]
 

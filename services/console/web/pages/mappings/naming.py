@@ -5,12 +5,12 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from services.console.web.context import PageRequest
 from services.console.web.page_helpers import (
     fetch_optional_json,
 )
-from services.console.web.context import PageRequest
+from shared.common.json_types import Json
 from shared.contracts import mappings
-from shared.json_types import Json
 
 Choice = tuple[str, str]
 """A value and its label."""
@@ -50,7 +50,9 @@ class DisplayNames:
 
 def choices(certifications: Iterable[Json]) -> list[Choice]:
     """Return certifications as choices, by name."""
-    return sorted(((item["idnumber"], certification_label(item)) for item in certifications), key=lambda item: item[1].casefold())
+    return sorted(
+        ((item["idnumber"], certification_label(item)) for item in certifications), key=lambda item: item[1].casefold()
+    )
 
 
 def certification_label(certification: Mapping[str, Any]) -> str:

@@ -5,6 +5,7 @@ from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
+from services.console.web.context import PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     fetch_json,
@@ -14,10 +15,9 @@ from services.console.web.page_helpers import (
 from services.console.web.pages.mappings.draft import CONFLICT_MESSAGE, fetch_current, save_draft
 from services.console.web.pages.mappings.lines import content_hash
 from services.console.web.pages.mappings.naming import Choice, choices
-from services.console.web.context import PageRequest
-from shared.config.mappings import MappingRow, mappings_to_json, mappings_from_json
+from shared.common.json_types import Json
+from shared.config.mappings import MappingRow, mappings_from_json, mappings_to_json
 from shared.contracts import mappings
-from shared.json_types import Json
 from shared.network.service_client import RefusedError
 
 Problem = tuple[str, str]
@@ -46,7 +46,11 @@ async def accept(context: PageRequest) -> Response:
         for row in chosen
     )
     try:
-        await save_draft(context, mappings_to_json(existing.model_copy(update={"mappings": (*existing.mappings, *new)})), form_reason(context))
+        await save_draft(
+            context,
+            mappings_to_json(existing.model_copy(update={"mappings": (*existing.mappings, *new)})),
+            form_reason(context),
+        )
     except RefusedError as error:
         return await _render(context, 409, ("why", error.sentence))
     return RedirectResponse(context.path("mappings", "preview"), 303)

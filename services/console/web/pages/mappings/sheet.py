@@ -7,15 +7,15 @@ from typing import Any, Final
 from pydantic import ValidationError
 
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
-from services.console.web.pages.mappings.naming import DisplayNames, choices, certification_label
+from services.console.web.pages.mappings.naming import DisplayNames, certification_label, choices
 from shared.codes import LmsCode
-from shared.config.mappings import MappingSet, MappingRow
-from shared.saved.dates import MonthFirstDetector
-from shared.saved.headings import Heading, Headings
-from shared.saved.rows import UnreadableFileError
-from shared.saved.cell_errors import CELL_ERROR, restore_whole_number
-from shared.saved.tables import Table, CsvFormat, open_table
-from shared.spreadsheets import FORMULA_PREFIXES
+from shared.config.mappings import MappingRow, MappingSet
+from shared.formats.parsing.cell_errors import CELL_ERROR, restore_whole_number
+from shared.formats.parsing.dates import MonthFirstDetector
+from shared.formats.parsing.headings import Heading, Headings
+from shared.formats.parsing.rows import UnreadableFileError
+from shared.formats.parsing.tables import CsvFormat, Table, open_table
+from shared.formats.spreadsheets import FORMULA_PREFIXES
 
 ID, COMPETENCE, CERTIFICATION, DIRECTION, FIRST, LAST, EXPIRY, PERIOD, NOTE = HEADINGS = (
     "Competence ID", "Competence in ESR", "Certification in the LMS", "Direction", "First day", "Last day",
@@ -29,7 +29,9 @@ _FIELDS: Final = {
     "from": FIRST, "until": LAST, "expiry": EXPIRY, "period": PERIOD,
 }  # fmt: skip
 _ALIASES: Final = {FIRST: ("From", "Start", "Start date"), LAST: ("Until", "End", "End date")}
-_EXPECTED_HEADINGS: Final = Headings(tuple(Heading(name, name == CERTIFICATION, _ALIASES.get(name, ())) for name in HEADINGS))
+_EXPECTED_HEADINGS: Final = Headings(
+    tuple(Heading(name, name == CERTIFICATION, _ALIASES.get(name, ())) for name in HEADINGS)
+)
 _DATE_FIELDS: Final = ("from", "until")
 
 
@@ -37,7 +39,9 @@ class SheetError(ValueError):
     """The spreadsheet is not valid as mappings. The message names the rows and columns."""
 
 
-def to_rows(mapping_set: MappingSet, names: DisplayNames, proposed: Sequence[Mapping[str, Any]] = ()) -> list[list[str]]:
+def to_rows(
+    mapping_set: MappingSet, names: DisplayNames, proposed: Sequence[Mapping[str, Any]] = ()
+) -> list[list[str]]:
     """Return mappings as rows, then what is proposed for the competences that have none."""
     rows = [
         [
@@ -141,11 +145,17 @@ def _parse_row(values: dict[str, str], number: int, errors: list[str]) -> Mappin
 
 def _restore_hidden_fields(row: MappingRow, existing: MappingSet) -> MappingRow:
     """Restore what the columns omit: whether the row is identified by id or name, and its own rules."""
-    same = [mapping for mapping in existing.mappings if mapping.competence_id == row.competence_id and row.competence_id]
+    same = [
+        mapping for mapping in existing.mappings if mapping.competence_id == row.competence_id and row.competence_id
+    ]
     name = "" if row.competence_id else row.competence
     row = row.model_copy(update={"competence": same[0].competence if same else name})
     identity = (row.said, row.certification, row.direction)
-    accept = [mapping.accept for mapping in existing.mappings if (mapping.said, mapping.certification, mapping.direction) == identity]
+    accept = [
+        mapping.accept
+        for mapping in existing.mappings
+        if (mapping.said, mapping.certification, mapping.direction) == identity
+    ]
     return row.model_copy(update={"accept": accept[0] if accept else None})
 
 
@@ -153,7 +163,11 @@ def _certification_aliases(names: DisplayNames) -> list[tuple[str, str]]:
     """Return every way a cell can name a certification, excluding ambiguous names."""
     known = names.certifications.values()
     all_names = [certification["name"] for certification in known]
-    unique = [(certification["idnumber"], certification["name"]) for certification in known if certification["name"] and all_names.count(certification["name"]) == 1]
+    unique = [
+        (certification["idnumber"], certification["name"])
+        for certification in known
+        if certification["name"] and all_names.count(certification["name"]) == 1
+    ]
     return [*unique, *choices(known), *((key, key) for key in names.certifications)]
 
 

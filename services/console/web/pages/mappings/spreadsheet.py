@@ -6,6 +6,8 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web import uploads
+from services.console.web.context import PageRequest
+from services.console.web.downloads import DownloadFormat, table_response
 from services.console.web.page_helpers import (
     MAX_REASON_LENGTH,
     REASON_REQUIRED_MESSAGE,
@@ -17,12 +19,10 @@ from services.console.web.pages.mappings import sheet
 from services.console.web.pages.mappings.draft import CONFLICT_MESSAGE, fetch_current, save_draft
 from services.console.web.pages.mappings.lines import content_hash
 from services.console.web.pages.mappings.naming import choices, fetch_names
-from services.console.web.downloads import DownloadFormat, table_response
-from services.console.web.context import PageRequest
-from shared.config.mappings import mappings_to_json, mappings_from_json
+from shared.config.mappings import mappings_from_json, mappings_to_json
 from shared.contracts.mappings import GET_PROPOSAL
+from shared.formats.spreadsheets import Sheet
 from shared.network.service_client import RefusedError
-from shared.spreadsheets import Sheet
 
 MAX_NOTE_CHARACTERS: Final = 500
 
@@ -52,7 +52,9 @@ async def download(context: PageRequest) -> Response:
     rows = sheet.to_rows(mappings_from_json(content), display_names, proposal["competences"])
     file_format: DownloadFormat = "csv" if context.asked("format") == "csv" else "xlsx"
     mappings = Sheet("Mappings", sheet.HEADINGS, rows, lists)
-    return table_response(f"mappings-{context.vpd}", file_format, mappings, Sheet("Certifications", ["Certification"], certification_rows))
+    return table_response(
+        f"mappings-{context.vpd}", file_format, mappings, Sheet("Certifications", ["Certification"], certification_rows)
+    )
 
 
 async def upload(context: PageRequest) -> Response:
@@ -66,9 +68,13 @@ async def upload(context: PageRequest) -> Response:
     if content_hash(content) != form_field(context, "seen"):
         return await _render(context, 409, ("why", CONFLICT_MESSAGE))
     try:
-        mapping_set, warnings = await asyncio.to_thread(sheet.read_with_warnings, file, mappings_from_json(content), await fetch_names(context))
+        mapping_set, warnings = await asyncio.to_thread(
+            sheet.read_with_warnings, file, mappings_from_json(content), await fetch_names(context)
+        )
         note = f" ({'; '.join(warnings)[:MAX_NOTE_CHARACTERS]})" if warnings else ""
-        await save_draft(context, mappings_to_json(mapping_set), form_reason(context)[: MAX_REASON_LENGTH - len(note)] + note)
+        await save_draft(
+            context, mappings_to_json(mapping_set), form_reason(context)[: MAX_REASON_LENGTH - len(note)] + note
+        )
     except sheet.SheetError as error:
         return await _render(context, 422, ("file", f"Nothing is changed: {error}"))
     except RefusedError as error:

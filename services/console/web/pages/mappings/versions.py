@@ -5,11 +5,12 @@ from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
 
+from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
-    call_action,
     audit_as,
+    call_action,
     fetch_json,
     fetch_optional_json,
     form_field,
@@ -19,13 +20,12 @@ from services.console.web.pages.mappings import draft as mapping_edit
 from services.console.web.pages.mappings import proposal, spreadsheet
 from services.console.web.pages.mappings.draft import CONFLICT_MESSAGE, fetch_current, save_draft
 from services.console.web.pages.mappings.effects import describe_effects
-from services.console.web.pages.mappings.lines import without_mappings, table_rows, content_hash
+from services.console.web.pages.mappings.lines import content_hash, table_rows, without_mappings
 from services.console.web.pages.mappings.naming import fetch_names
-from services.console.web.context import Page, PageError, PageRequest
-from shared.config.mappings import MappingRow, mappings_to_yaml, mappings_from_json
+from shared.common.json_types import Json
+from shared.config.mappings import MappingRow, mappings_from_json, mappings_to_yaml
 from shared.contracts import mappings
 from shared.contracts.operation import AnyOperation
-from shared.json_types import Json
 from shared.network.service_client import RefusedError
 
 MAX_UNMAPPED_SHOWN: Final = 20
@@ -117,7 +117,9 @@ async def _render_draft(context: PageRequest, status: int = 200, **extra: Any) -
     if state["draft"] is None:
         raise PageError(404, "There is no draft of the mappings. It may have been applied or thrown away.")
     content = state["draft"]["content"]
-    check, display_names = await asyncio.gather(fetch_optional_json(context, mappings.CHECK_DRAFT.at(context.vpd)), fetch_names(context))
+    check, display_names = await asyncio.gather(
+        fetch_optional_json(context, mappings.CHECK_DRAFT.at(context.vpd)), fetch_names(context)
+    )
     variables = {"problem": None, "done": ""} | extra
     return context.page(
         "mappings/draft.html",
@@ -163,7 +165,12 @@ async def show_version(context: PageRequest) -> Response:
     except RefusedError as error:
         raise PageError(404, error.sentence) from None
     rest = mappings_to_yaml(without_mappings(content))
-    variables: Json = {"version": number, "lines": table_rows(content), "rest": rest, "names": await fetch_names(context)}
+    variables: Json = {
+        "version": number,
+        "lines": table_rows(content),
+        "rest": rest,
+        "names": await fetch_names(context),
+    }
     return context.page("mappings/version.html", trust=context.trust, **variables)
 
 
@@ -194,7 +201,12 @@ async def apply(context: PageRequest) -> Response:
     if not number or content_hash(content) != form_field(context, "seen"):
         return await _render_draft(context, 409, problem=("apply-why", CONFLICT_MESSAGE))
     return await _run_action(
-        context, "apply", {"why": why, "day": day.isoformat() if day else None}, f"version {number}", _render_draft, "apply-why"
+        context,
+        "apply",
+        {"why": why, "day": day.isoformat() if day else None},
+        f"version {number}",
+        _render_draft,
+        "apply-why",
     )
 
 
@@ -214,7 +226,9 @@ async def undo(context: PageRequest) -> Response:
     state = await fetch_json(context, mappings.GET_MAPPINGS.at(context.vpd))
     latest_version = str((state["later"] or state)["version"])
     if latest_version != seen:
-        return await _render_overview(context, 409, problem=("undo-why", "Another version is in force by now. Look again"))
+        return await _render_overview(
+            context, 409, problem=("undo-why", "Another version is in force by now. Look again")
+        )
     return await _run_action(context, "undo", {"why": why}, f"version {latest_version}", _render_overview, "undo-why")
 
 
@@ -225,7 +239,9 @@ _ACTIONS: Final[dict[str, AnyOperation]] = {
 }
 
 
-async def _run_action(context: PageRequest, action: str, fields: Json, subject: str, page: Any, field_id: str) -> Response:  # noqa: ANN401 - a page
+async def _run_action(
+    context: PageRequest, action: str, fields: Json, subject: str, page: Any, field_id: str
+) -> Response:  # noqa: ANN401 - a page
     operation = audit_as(_ACTIONS[action].at(context.vpd), f"mappings: {action}", subject)
     try:
         await call_action(context, operation, who=context.caller.who, **fields)

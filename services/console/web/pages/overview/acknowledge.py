@@ -4,10 +4,10 @@ from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.needs import acknowledgements
-from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, parse_number, form_reason
+from services.console.issues import acknowledgements
 from services.console.web.context import Page, PageError, PageRequest
-from shared.attention.issues import IssueKind
+from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_reason, parse_number
+from shared.contracts.issues import IssueKind
 from shared.errors import DecisionError
 
 CONFLICT_MESSAGE: Final = "This issue has grown since the page was shown. Check it again before you acknowledge it"
@@ -22,7 +22,12 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
     if not (issue or acknowledgement):
         raise PageError(404, "This issue no longer needs attention.")
     return context.page(
-        "acknowledge.html", status, trust=context.trust, issue=issue or acknowledgement, given=acknowledgement, problem=problem
+        "acknowledge.html",
+        status,
+        trust=context.trust,
+        issue=issue or acknowledgement,
+        given=acknowledgement,
+        problem=problem,
     )
 
 

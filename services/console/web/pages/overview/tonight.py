@@ -9,19 +9,19 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.dead_letters import grouping
-from services.console.needs import history
-from services.console.needs.collection import PAGES as SEEN_TO
-from services.console.needs.collection import rank_issue
-from services.console.needs.history import Night
+from services.console.issues import history
+from services.console.issues.collection import PAGES as SEEN_TO
+from services.console.issues.collection import rank_issue
+from services.console.issues.history import Night
 from services.console.web.access.rights import Right
+from services.console.web.context import PageError, PageRequest
+from services.console.web.night_summary import NightData, file_cursor, received_date, summarise_night, worst_state
 from services.console.web.page_helpers import (
     fetch_optional_json,
 )
-from services.console.web.night_summary import NightData, received_date, summarise_night, file_cursor, worst_state
-from services.console.web.context import PageError, PageRequest
-from shared.attention.issues import URGENT_KINDS, Issue
 from shared.config import TrustConfig
 from shared.contracts import accounts, confirmations, ingest
+from shared.contracts.issues import URGENT_KINDS, Issue
 from shared.network.service_client import ServiceError
 
 PAGE_SIZE: Final = 200
@@ -59,9 +59,12 @@ async def home(context: PageRequest) -> Response:
     now = context.site.clock.now()
     needs, nights = await asyncio.gather(context.site.fetch_issues(trusts), _read_nights(context, trusts))
     lines = [
-        TrustRow(trust, [issue for issue in needs.of(trust.vpd) if not issue.is_transient(now)], nights[trust.vpd]) for trust in trusts
+        TrustRow(trust, [issue for issue in needs.of(trust.vpd) if not issue.is_transient(now)], nights[trust.vpd])
+        for trust in trusts
     ]
-    lines.sort(key=lambda line: (not line.matters, rank_issue(line.matters[0]) if line.matters else (), -len(line.matters)))
+    lines.sort(
+        key=lambda line: (not line.matters, rank_issue(line.matters[0]) if line.matters else (), -len(line.matters))
+    )
     return context.page("home.html", lines=lines, unread=needs.unread, now=now, live=context.asked("updates") != "off")
 
 
@@ -143,7 +146,9 @@ async def _fetch_recent_files(context: PageRequest) -> list[dict[str, Any]]:
     files: list[dict[str, Any]] = []
     while len(files) < MAX_FILES:
         after = file_cursor(files[-1]) if files else ""
-        page = await context.site.client.call(ingest.LIST_FILES.at(context.vpd), limit=PAGE_SIZE, after=after, requests=False)
+        page = await context.site.client.call(
+            ingest.LIST_FILES.at(context.vpd), limit=PAGE_SIZE, after=after, requests=False
+        )
         more = [file.to_json() for file in page]
         files += more
         if len(more) < PAGE_SIZE or received_date(more[-1]) < received_date(files[0]) - RECENT_PERIOD:

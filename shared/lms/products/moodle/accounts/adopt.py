@@ -11,7 +11,7 @@ from shared.lms.products.moodle.accounts.search import MoodleSearch
 from shared.lms.products.moodle.accounts.update import APPLIED, rejected, unknown
 from shared.lms.products.moodle.form import UserEntry
 from shared.lms.products.moodle.write_calls import LOST, MoodleWriter
-from shared.lms.writer_port import OperationResult, Candidate, AccountSearchCriteria
+from shared.lms.writer_port import AccountSearchCriteria, Candidate, OperationResult
 
 _BRIDGE_IDNUMBER: Final = re.compile(r"[0-9]{3,4}-\S+")
 """Trust and person ID: an account with such an idnumber is already linked."""
@@ -27,14 +27,19 @@ async def search_candidates(search: MoodleSearch, sought: Sequence[AccountSearch
         return []
     numbers = {text for person in sought for text in (person.idnumber, person.employee_number) if is_sendable(text)}
     by_idnumber = await search.by_idnumbers(numbers)
-    by_username = await search.by_usernames({text for person in sought for text in (person.username, _employee_username(person))})
+    by_username = await search.by_usernames(
+        {text for person in sought for text in (person.username, _employee_username(person))}
+    )
     own_id = await search.own_id()
     results: list[list[Candidate]] = []
     for person in sought:
         rows = [*by_idnumber.get(person.idnumber, ()), *by_idnumber.get(person.employee_number, ())]
         rows += [by_username[name] for name in (person.username, _employee_username(person)) if name in by_username]
         # Profile fields cannot be searched; people who change one name usually keep the other.
-        name_matches = [*await search.by_name("lastname", person.last_name), *await search.by_name("firstname", person.first_name)]
+        name_matches = [
+            *await search.by_name("lastname", person.last_name),
+            *await search.by_name("firstname", person.first_name),
+        ]
         rows += [*await search.by_email(person.email), *name_matches]
         unique_rows = {row.id: row for row in rows if row.id != own_id and row.username not in PROTECTED_USERNAMES}
         results.append([to_candidate(unique_rows[key]) for key in sorted(unique_rows)])
@@ -45,7 +50,9 @@ def _employee_username(sought: AccountSearchCriteria) -> str:
     return sought.employee_number.lower()
 
 
-async def adopt(search: MoodleSearch, writer: MoodleWriter, lms_id: str, idnumber: str, instead_of: str = "") -> OperationResult:
+async def adopt(
+    search: MoodleSearch, writer: MoodleWriter, lms_id: str, idnumber: str, instead_of: str = ""
+) -> OperationResult:
     """Give an account an idnumber; another key it may have had, such as an employee number, is replaced.
 
     A key of ours is replaced only if it is ``instead_of``: the link to that person is undone.
@@ -73,7 +80,9 @@ async def _find_by_id(search: MoodleSearch, lms_id: str) -> MoodleUser | None:
     return rows[0] if rows else None
 
 
-def _rejection_code(row: MoodleUser | None, holders: Sequence[MoodleUser], idnumber: str, own_id: int, instead_of: str) -> str:
+def _rejection_code(
+    row: MoodleUser | None, holders: Sequence[MoodleUser], idnumber: str, own_id: int, instead_of: str
+) -> str:
     """Return why an account may not have this idnumber. Moodle itself would give it to any number of accounts."""
     if row is None:
         return "unknown-account"

@@ -41,7 +41,9 @@ _WRITE_PROBES: Final = (
 )
 """Write calls that cannot succeed: an id that does not exist, and a user without a name or e-mail address."""
 
-_SAMPLE_TIMES: Final = tuple(datetime(year, month, 1, tzinfo=UTC) for year in range(1970, 2038) for month in range(1, 13))
+_SAMPLE_TIMES: Final = tuple(
+    datetime(year, month, 1, tzinfo=UTC) for year in range(1970, 2038) for month in range(1, 13)
+)
 
 
 async def check_site(call: MoodleClient, search: MoodleSearch, extra_functions: Sequence[str] = ()) -> list[Finding]:
@@ -76,9 +78,7 @@ def _missing_functions(info: dict[str, Any], needed: Sequence[str]) -> list[str]
 def _check_service_account(info: dict[str, Any]) -> list[Finding]:
     if not info.get("userissiteadmin"):
         return []
-    message = (
-        "The token belongs to a site administrator, who could change other administrators; use a service account."
-    )
+    message = "The token belongs to a site administrator, who could change other administrators; use a service account."
     return [Finding("service-account-admin", message)]
 
 
@@ -105,7 +105,9 @@ def _is_equivalent_zone(name: str, zone: ZoneInfo) -> bool:
         other = ZoneInfo(name)
     except (KeyError, ValueError, OSError):
         return False
-    return all(timestamp.astimezone(other).utcoffset() == timestamp.astimezone(zone).utcoffset() for timestamp in _SAMPLE_TIMES)
+    return all(
+        timestamp.astimezone(other).utcoffset() == timestamp.astimezone(zone).utcoffset() for timestamp in _SAMPLE_TIMES
+    )
 
 
 async def _check_canary(search: MoodleSearch) -> list[Finding]:

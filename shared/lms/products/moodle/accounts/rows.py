@@ -116,7 +116,11 @@ def wire_value(field: ProfileField) -> str:
 def diff_account(row: MoodleUser, account: Account) -> UserEntry:
     """Return the changes that bring an account to the desired state, except suspension."""
     values = {name: value for name, value in core_fields(account).items() if row.core.get(name) != value}
-    custom = [(profile_field.name, wire_value(profile_field)) for profile_field in account.fields if _stored_value(row, profile_field) != wire_value(profile_field)]
+    custom = [
+        (profile_field.name, wire_value(profile_field))
+        for profile_field in account.fields
+        if _stored_value(row, profile_field) != wire_value(profile_field)
+    ]
     return UserEntry({"id": str(row.id), **values}, custom)
 
 

@@ -31,7 +31,12 @@ def normalise_account(account: Account) -> Account:
         last_name=_normalise_text(account.last_name),
         middle_names=_normalise_text(account.middle_names),
         email=_normalise_text(account.email),
-        fields=tuple(replace(profile_field, value=_normalise_text(profile_field.value)) if profile_field.kind == "text" else profile_field for profile_field in account.fields),
+        fields=tuple(
+            replace(profile_field, value=_normalise_text(profile_field.value))
+            if profile_field.kind == "text"
+            else profile_field
+            for profile_field in account.fields
+        ),
     )
 
 
@@ -56,7 +61,9 @@ def validate_account(account: Account, menus: Menus) -> str:
     """
     if len({profile_field.name for profile_field in account.fields}) < len(account.fields):
         return "field-twice"
-    return _validate_core_fields(account) or next((code for profile_field in account.fields if (code := _validate_field(profile_field, menus))), "")
+    return _validate_core_fields(account) or next(
+        (code for profile_field in account.fields if (code := _validate_field(profile_field, menus))), ""
+    )
 
 
 def _validate_core_fields(account: Account) -> str:

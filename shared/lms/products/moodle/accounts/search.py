@@ -6,7 +6,7 @@ from zoneinfo import ZoneInfo
 
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.moodle.accounts.rows import MoodleUser, parse_users
-from shared.lms.products.moodle.accounts.rules import is_username, is_sendable
+from shared.lms.products.moodle.accounts.rules import is_sendable, is_username
 from shared.lms.products.moodle.form import batch_values
 from shared.lms.web_services.client import MoodleClient
 
@@ -87,7 +87,9 @@ class MoodleSearch:
 
         Moodle itself detects other letter cases when it creates an account.
         """
-        search_values = sorted({form for email in emails if is_sendable(email) for form in (email, email.lower())} - {""})
+        search_values = sorted(
+            {form for email in emails if is_sendable(email) for form in (email, email.lower())} - {""}
+        )
         matches: set[str] = set()
         for batch in batch_values(search_values, self._call.variables, reserved=1):
             matches |= {row.email.casefold() for row in await self.by_field("email", batch)}
@@ -106,7 +108,9 @@ class MoodleSearch:
     async def _search_like(self, key: str, text: str) -> list[MoodleUser]:
         if not text or not is_sendable(text):
             return []
-        response = await self._call.query(_SEARCH, [("criteria[0][key]", key), ("criteria[0][value]", escape_wildcards(text))])
+        response = await self._call.query(
+            _SEARCH, [("criteria[0][key]", key), ("criteria[0][value]", escape_wildcards(text))]
+        )
         if not isinstance(response, dict) or response.get("warnings"):
             # Moodle ignores an unknown key and returns every user.
             raise LmsMisconfiguredError(f"Moodle does not search accounts by {key}; its version may not be known.")

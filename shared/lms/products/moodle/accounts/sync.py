@@ -7,7 +7,14 @@ from shared.lms.products.moodle.accounts.create import AccountCreator
 from shared.lms.products.moodle.accounts.guard import PendingWrites
 from shared.lms.products.moodle.accounts.rows import MoodleUser
 from shared.lms.products.moodle.accounts.search import MoodleSearch
-from shared.lms.products.moodle.accounts.update import APPLIED, ResultsByIdnumber, AccountUpdater, DesiredAccounts, rejected, unknown
+from shared.lms.products.moodle.accounts.update import (
+    APPLIED,
+    AccountUpdater,
+    DesiredAccounts,
+    ResultsByIdnumber,
+    rejected,
+    unknown,
+)
 from shared.lms.products.moodle.write_calls import NOT_TRIED, MoodleWriter
 
 
@@ -32,13 +39,17 @@ class AccountSynchroniser:
             results |= reread_results
             rows |= reread_rows
             results |= {key: unknown() for key in created if key not in results and key not in reread_rows}
-        return results | await self._apply_changes(desired, {key: row for key, row in rows.items() if key not in results})
+        return results | await self._apply_changes(
+            desired, {key: row for key, row in rows.items() if key not in results}
+        )
 
     async def update(self, desired: DesiredAccounts) -> ResultsByIdnumber:
         """Update existing accounts."""
         results, rows = await self._updater.find(desired)
         results |= {key: rejected("unknown-account") for key in desired if key not in results and key not in rows}
-        return results | await self._apply_changes(desired, {key: row for key, row in rows.items() if key not in results})
+        return results | await self._apply_changes(
+            desired, {key: row for key, row in rows.items() if key not in results}
+        )
 
     async def suspend(self, idnumbers: Sequence[str], *, suspended: bool) -> ResultsByIdnumber:
         """Suspend or reactivate accounts by idnumber."""

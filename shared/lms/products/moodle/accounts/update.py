@@ -98,7 +98,9 @@ class AccountUpdater:
         done = {key: APPLIED for key in rows if key not in todo}
         return done | await self._write(todo, lambda _, row: row.suspended is suspended, {})
 
-    async def _write(self, todo: Mapping[str, tuple[MoodleUser, UserEntry]], matches: WriteCheck, desired: DesiredAccounts) -> ResultsByIdnumber:
+    async def _write(
+        self, todo: Mapping[str, tuple[MoodleUser, UserEntry]], matches: WriteCheck, desired: DesiredAccounts
+    ) -> ResultsByIdnumber:
         """Write entries and read them back. ``matches`` checks an account against what was written."""
         if not todo:
             return {}
@@ -123,7 +125,9 @@ class AccountUpdater:
             return WRITE_FAILED
         return "username-taken" if await self._search.by_usernames([account.username]) else WRITE_FAILED
 
-    async def _read_back(self, codes: Mapping[str, str], matches: WriteCheck, desired: DesiredAccounts) -> ResultsByIdnumber:
+    async def _read_back(
+        self, codes: Mapping[str, str], matches: WriteCheck, desired: DesiredAccounts
+    ) -> ResultsByIdnumber:
         results, rows = await self.find(codes)
         for key, row in rows.items():
             if matches(key, row):

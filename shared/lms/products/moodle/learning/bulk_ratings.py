@@ -5,8 +5,8 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Final
 
+from shared.common.json_types import Json
 from shared.errors import LmsUnavailableError
-from shared.json_types import Json
 from shared.lms.products.moodle.accounts.update import APPLIED, rejected, unknown
 from shared.lms.products.moodle.learning import notes
 from shared.lms.products.moodle.learning.notes import Note, Rating
@@ -47,7 +47,9 @@ class BulkRatingWriter:
             batch = ratings[first : first + MAX_RATINGS_PER_CALL]
             async with self._lock:  # no other rating may happen between reading the notes and writing
                 is_pending = self._clock() < self._pending_until
-                results += [unknown(NOT_TRIED)] * len(batch) if is_pending else await self._rate_batch(batch, missing_code)
+                results += (
+                    [unknown(NOT_TRIED)] * len(batch) if is_pending else await self._rate_batch(batch, missing_code)
+                )
         return results
 
     async def _rate_batch(self, ratings: Sequence[Rating], missing_code: str) -> list[OperationResult]:

@@ -46,7 +46,10 @@ def _framework_findings(reply: Reply) -> list[Finding]:
         return []
     if reply.finding is None:
         return [_NO_FRAMEWORK]
-    overrides = {errors.FINDINGS_BY_CODE["invalidrecord"]: _NO_FRAMEWORK, errors.FINDINGS_BY_CODE["nopermissions"]: _NO_RIGHT}
+    overrides = {
+        errors.FINDINGS_BY_CODE["invalidrecord"]: _NO_FRAMEWORK,
+        errors.FINDINGS_BY_CODE["nopermissions"]: _NO_RIGHT,
+    }
     return [overrides.get(reply.finding, reply.finding)]
 
 

@@ -41,7 +41,9 @@ def from_certification(item: Certification) -> Note:
 
 def from_evidence(item: Evidence) -> Note:
     """Return an evidence item's note, keyed by person and reference."""
-    return Note(f"{item.idnumber}|evidence|{item.reference}", item.completed_on, item.expires_on, item.reference, item.name)
+    return Note(
+        f"{item.idnumber}|evidence|{item.reference}", item.completed_on, item.expires_on, item.reference, item.name
+    )
 
 
 def format_note(note: Note) -> str:
@@ -60,7 +62,11 @@ def _parse_note(text: str) -> Note | None:
         payload = json.loads(text)
         if payload["source"] != SOURCE:
             return None
-        values = (payload["key"], payload["completed"], *(payload.get(name, "") for name in ("expires", "reference", "name")))
+        values = (
+            payload["key"],
+            payload["completed"],
+            *(payload.get(name, "") for name in ("expires", "reference", "name")),
+        )
     except (ValueError, KeyError, TypeError, AttributeError):
         return None
     return Note(*values) if all(isinstance(value, str) for value in values) else None

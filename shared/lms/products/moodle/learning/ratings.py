@@ -15,13 +15,13 @@ from shared.lms.products.moodle.accounts.search import MoodleSearch
 from shared.lms.products.moodle.accounts.update import APPLIED, rejected, unknown
 from shared.lms.products.moodle.learning import notes
 from shared.lms.products.moodle.learning.bulk_ratings import BulkRatingWriter
-from shared.lms.products.moodle.learning.lookup import CompetencyLookup, Competency
+from shared.lms.products.moodle.learning.lookup import Competency, CompetencyLookup
 from shared.lms.products.moodle.learning.notes import Note, Rating
 from shared.lms.products.moodle.plugin_client import MoodlePlugin
 from shared.lms.products.moodle.settings import MoodleSettings
 from shared.lms.products.moodle.write_calls import NOT_TRIED, REFUSED, WRITE_FAILED
 from shared.lms.web_services.client import MoodleClient
-from shared.lms.writer_port import OperationResult, Certification, Evidence
+from shared.lms.writer_port import Certification, Evidence, OperationResult
 
 GRADE: Final = "core_competency_grade_competency"
 SUMMARY: Final = "tool_lp_data_for_user_competency_summary"
@@ -84,7 +84,9 @@ class MoodleRatings:
                 results.append(await self._rate(rating, users, competencies, missing_code))
         return results
 
-    async def _rate(self, rating: Rating, users: Mapping[str, list[MoodleUser]], competencies: CompetencyLookup, missing_code: str) -> OperationResult:
+    async def _rate(
+        self, rating: Rating, users: Mapping[str, list[MoodleUser]], competencies: CompetencyLookup, missing_code: str
+    ) -> OperationResult:
         rows = users.get(rating.idnumber, [])
         competency = await competencies.find(rating.competency)
         code = _rejection_code(rows)

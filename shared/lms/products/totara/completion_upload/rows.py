@@ -66,7 +66,9 @@ def completion_row(
         or ("due-date-invalid" if completion.due_on and not _is_storable_date(completion.due_on) else "")
     )
     cells = (username, "", certification)
-    return error or _build_row(cells, completion.completed_on, completion.due_on, f"{username}\x1f{certification}", settings)
+    return error or _build_row(
+        cells, completion.completed_on, completion.due_on, f"{username}\x1f{certification}", settings
+    )
 
 
 def evidence_row(evidence: Evidence, username: str, today: date, settings: CompletionUploadSettings) -> UploadRow | str:

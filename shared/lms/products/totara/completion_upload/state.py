@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from shared.errors import ConfigurationError
-from shared.lms.driver_state import StateEntries, DriverState, DriverStateStorage
+from shared.lms.driver_state import DriverState, DriverStateStorage, StateEntries
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +82,9 @@ def read_legacy_file(path: Path) -> StateEntries:
         files = stored.get("files", [])
         if stored.get("pending"):  # there was one file in the folder once, and no groups were noted
             files = [{"name": stored["name"], "rows": stored["pending"], "groups": []}]
-        pending = {f"file/{entry['name']}": [[*map(str, entry["rows"])], [*map(str, entry["groups"])]] for entry in files}
+        pending = {
+            f"file/{entry['name']}": [[*map(str, entry["rows"])], [*map(str, entry["groups"])]] for entry in files
+        }
         sent = {f"evidence/{digest}": True for digest in stored["evidence"]}
         return {"last/number": int(stored["number"])} | pending | sent
     except (OSError, ValueError, KeyError, TypeError, AttributeError):

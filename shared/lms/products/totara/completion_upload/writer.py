@@ -9,19 +9,19 @@ second is calculated from the first.
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Final
 
-from shared.clock import Clock
+from shared.common.clock import Clock
 from shared.lms.products.totara.completion_upload.rows import (
     UploadRow,
-    select_rows,
     completion_row,
     compute_digest,
     evidence_row,
     render_csv,
+    select_rows,
 )
-from shared.lms.products.totara.completion_upload.state import UploadState, PendingFile
+from shared.lms.products.totara.completion_upload.state import PendingFile, UploadState
 from shared.lms.products.totara.drop_folder import DropFolder
 from shared.lms.products.totara.settings import CompletionUploadSettings
-from shared.lms.writer_port import Account, OperationResult, Certification, Evidence, Finding
+from shared.lms.writer_port import Account, Certification, Evidence, Finding, OperationResult
 
 AccountLookup = Callable[[str], Awaitable[Account | None]]
 """Returns the account with an idnumber as the LMS last accepted it, or None: the upload knows user names only."""
@@ -105,7 +105,11 @@ class CompletionUpload:
                 done |= {row.digest for row in valid_rows if self._state.was_sent(row.digest)}
             pending_groups = {group for file in pending for group in file.groups}
             chosen = select_rows(
-                (row for row in valid_rows if row.digest not in done and compute_digest(row.group) not in pending_groups),
+                (
+                    row
+                    for row in valid_rows
+                    if row.digest not in done and compute_digest(row.group) not in pending_groups
+                ),
                 self._settings.rows,
             )
             if chosen:

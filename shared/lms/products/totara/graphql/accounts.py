@@ -7,7 +7,7 @@ from shared.lms.products.totara.client import Document
 from shared.lms.products.totara.graphql.dates import DateCorrector
 from shared.lms.products.totara.graphql.index import USER
 from shared.lms.products.totara.responses import Reply, format_selection, has_missing_fields
-from shared.lms.writer_port import Account, OperationResult, Candidate, ProfileField
+from shared.lms.writer_port import Account, Candidate, OperationResult, ProfileField
 
 APPLIED: Final = OperationResult("applied")
 
@@ -19,7 +19,8 @@ NOT_KEPT: Final = OperationResult("rejected", "not-kept", account_exists=True)
 _RESULT: Final = {"user": USER}
 
 CREATE: Final = (
-    f"mutation($input: core_user_create_user_input!) {{ core_user_create_user(input: $input) {{ {format_selection(_RESULT)} }} }}"
+    "mutation($input: core_user_create_user_input!) "
+    f"{{ core_user_create_user(input: $input) {{ {format_selection(_RESULT)} }} }}"
 )
 UPDATE: Final = (
     "mutation($target: core_user_user_reference!, $input: core_user_update_user_input!) "
@@ -93,7 +94,11 @@ def verify_account(account: Account, user: Mapping[str, Any], returned: Candidat
     ]
     if not mismatches:
         return APPLIED
-    return DATE_NOT_KEPT if all(profile_field.kind == "date" and profile_field.value for profile_field in mismatches) else NOT_KEPT
+    return (
+        DATE_NOT_KEPT
+        if all(profile_field.kind == "date" and profile_field.value for profile_field in mismatches)
+        else NOT_KEPT
+    )
 
 
 def _core_fields(account: Account) -> dict[str, Any]:
@@ -106,10 +111,15 @@ def _core_fields(account: Account) -> dict[str, Any]:
     }
 
 
-def _custom_fields(desired: Sequence[ProfileField], current: Mapping[str, str], dates: DateCorrector) -> list[dict[str, Any]]:
+def _custom_fields(
+    desired: Sequence[ProfileField], current: Mapping[str, str], dates: DateCorrector
+) -> list[dict[str, Any]]:
     """Build the profile fields to send. Deleting an already empty field would fail the whole mutation."""
     return [
-        {"shortname": profile_field.name, "data": dates.date_to_send(profile_field.value) if profile_field.kind == "date" else profile_field.value}
+        {
+            "shortname": profile_field.name,
+            "data": dates.date_to_send(profile_field.value) if profile_field.kind == "date" else profile_field.value,
+        }
         if profile_field.value
         else {"shortname": profile_field.name, "delete": True}
         for profile_field in desired

@@ -6,7 +6,7 @@ from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.totara.client import TotaraClient
 from shared.lms.products.totara.graphql.accounts import UPDATE
 from shared.lms.products.totara.graphql.index import QUERY, extract_user_page
-from shared.lms.products.totara.responses import NOT_FOUND, ERROR_HIDDEN, has_missing_fields
+from shared.lms.products.totara.responses import ERROR_HIDDEN, NOT_FOUND, has_missing_fields
 from shared.lms.writer_port import Finding
 
 STATUS_QUERY: Final = "query { totara_webapi_status { status } }"

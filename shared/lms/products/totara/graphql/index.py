@@ -15,7 +15,7 @@ from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.totara.client import TotaraClient
 from shared.lms.products.totara.graphql.match import match_accounts
 from shared.lms.products.totara.responses import TOO_COMPLEX, format_selection, has_missing_fields
-from shared.lms.writer_port import Candidate, AccountSearchCriteria
+from shared.lms.writer_port import AccountSearchCriteria, Candidate
 
 PAGE_SIZE: Final = 100
 MIN_PAGE_SIZE: Final = 5

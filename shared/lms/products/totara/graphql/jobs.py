@@ -8,8 +8,8 @@ from zoneinfo import ZoneInfo
 from shared.lms.products.totara.client import Document, TotaraClient
 from shared.lms.products.totara.graphql.accounts import failure_result
 from shared.lms.products.totara.responses import NOT_FOUND, Reply, format_selection, has_missing_fields
-from shared.lms.products.totara.rules import validate_job, normalise_job
-from shared.lms.writer_port import OperationResult, JobAssignment
+from shared.lms.products.totara.rules import normalise_job, validate_job
+from shared.lms.writer_port import JobAssignment, OperationResult
 
 JOB: Final[Mapping[str, Any]] = {
     "id": {}, "idnumber": {}, "fullname": {}, "startdate": {}, "enddate": {}, "managerjaid": {},
@@ -71,7 +71,9 @@ class JobAssignmentWriter:
             for reply in replies
         ]
 
-    async def _update(self, desired: JobsByIndex, results: dict[int, OperationResult]) -> tuple[JobsByIndex, JobsByIndex]:
+    async def _update(
+        self, desired: JobsByIndex, results: dict[int, OperationResult]
+    ) -> tuple[JobsByIndex, JobsByIndex]:
         """Update jobs. Return those that do not exist, and those whose manager does not."""
         missing: JobsByIndex = {}
         unmanaged: JobsByIndex = {}
@@ -99,7 +101,9 @@ class JobAssignmentWriter:
                 managed[index] = missing[index]
         return managed
 
-    async def _send(self, desired: JobsByIndex, build_document: Callable[[JobAssignment], Document]) -> dict[int, Reply]:
+    async def _send(
+        self, desired: JobsByIndex, build_document: Callable[[JobAssignment], Document]
+    ) -> dict[int, Reply]:
         replies = await self._call.mutate([build_document(job) for job in desired.values()])
         return dict(zip(desired, replies, strict=True))
 
@@ -133,7 +137,10 @@ class JobAssignmentWriter:
             return OperationResult("unknown", "fields-missing")
         returned = result["job_assignment"]
         days = [int(returned[name]) if returned[name] else None for name in ("startdate", "enddate")]
-        same = returned["fullname"] == job.full_name and days == [self._to_timestamp(job.start), self._to_timestamp(job.end)]
+        same = returned["fullname"] == job.full_name and days == [
+            self._to_timestamp(job.start),
+            self._to_timestamp(job.end),
+        ]
         if not same or (managed and bool(job.manager) != bool(returned["managerjaid"])):
             return OperationResult("rejected", "not-kept")
         return OperationResult("applied")

@@ -9,7 +9,7 @@ from shared.lms.account_settings import LinkSettings
 from shared.lms.products.totara.graphql.index import read_user
 from shared.lms.products.totara.graphql.match import match_accounts
 from shared.lms.products.totara.plugin_client import PluginClient
-from shared.lms.writer_port import Candidate, AccountSearchCriteria
+from shared.lms.writer_port import AccountSearchCriteria, Candidate
 
 MAX_PEOPLE_PER_CALL: Final = 100
 """People per request."""
@@ -37,7 +37,9 @@ class PluginAccountCache:
     def is_email_taken(self, email: str, idnumber: str) -> bool:
         """Whether another account has this address, whatever its case."""
         address = email.lower()
-        return any(account.email.lower() == address and account.idnumber != idnumber for account in self._users.values())
+        return any(
+            account.email.lower() == address and account.idnumber != idnumber for account in self._users.values()
+        )
 
     async def prefetch(
         self, idnumbers: Collection[str], emails: Collection[str] = (), *, doubtful: Collection[str]
@@ -77,7 +79,9 @@ class PluginAccountCache:
             "idnumbers": _sorted_non_empty({person.idnumber for person in sought} | numbers),
             "usernames": _sorted_non_empty({person.username for person in sought} | numbers),
             "emails": _sorted_non_empty({person.email for person in sought}),
-            "fields": [{"shortname": name, "values": _sorted_non_empty(values)} for name, values in fields.items() if name],
+            "fields": [
+                {"shortname": name, "values": _sorted_non_empty(values)} for name, values in fields.items() if name
+            ],
         }
 
     async def _fetch_accounts(self, params: Mapping[str, Any]) -> list[Candidate]:

@@ -21,12 +21,12 @@ from shared.lms.products.totara.rules import NOT_BY_THIS_DRIVER, validate_text
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.writer_port import (
     Account,
-    OperationResult,
+    AccountSearchCriteria,
     Candidate,
     Finding,
     HierarchyItem,
     JobAssignment,
-    AccountSearchCriteria,
+    OperationResult,
 )
 
 COMMIT_DELAY_SECONDS: Final = 60.0
@@ -98,7 +98,9 @@ class TotaraGraphql:
     async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
         """Return, for each person, the accounts that match any of their search criteria."""
         matches = await self._index.find_candidates(sought)
-        return [[candidate for candidate in accounts if candidate.lms_id not in PROTECTED_USER_IDS] for accounts in matches]
+        return [
+            [candidate for candidate in accounts if candidate.lms_id not in PROTECTED_USER_IDS] for accounts in matches
+        ]
 
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
         """Give an account another idnumber, whatever it has now."""

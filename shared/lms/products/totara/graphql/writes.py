@@ -9,22 +9,22 @@ from typing import Final
 
 from shared.lms.products.totara.client import Document, TotaraClient
 from shared.lms.products.totara.graphql.accounts import (
-    DATE_NOT_KEPT,
     APPLIED,
+    DATE_NOT_KEPT,
     NOT_KEPT,
-    failure_result,
-    build_update,
     build_create,
     build_edit,
-    verify_account,
+    build_update,
     extract_user,
+    failure_result,
+    verify_account,
 )
 from shared.lms.products.totara.graphql.dates import DateCorrector
 from shared.lms.products.totara.graphql.index import AccountCache
 from shared.lms.products.totara.graphql.plugin_index import PluginAccountCache
 from shared.lms.products.totara.responses import NOT_FOUND, Reply
-from shared.lms.products.totara.rules import validate_account, normalise_account
-from shared.lms.writer_port import Account, OperationResult, Candidate, ProfileField
+from shared.lms.products.totara.rules import normalise_account, validate_account
+from shared.lms.writer_port import Account, Candidate, OperationResult, ProfileField
 
 MAX_ATTEMPTS: Final = 3
 """Attempts per account in one call. A retry follows if it unexpectedly exists, is missing, or a date shifted."""
@@ -50,7 +50,9 @@ class AccountWriter:
         """Update accounts, and create the missing ones if ``create`` is set."""
         results: ResultsByIndex = {}
         desired = _filter_valid(accounts, results)
-        await self._prefetch([account.idnumber for account in desired.values()], [account.email for account in desired.values()])
+        await self._prefetch(
+            [account.idnumber for account in desired.values()], [account.email for account in desired.values()]
+        )
         for _ in range(MAX_ATTEMPTS):
             if not desired:
                 break
@@ -91,9 +93,13 @@ class AccountWriter:
             if current is None and not create:
                 results[index] = NO_ACCOUNT
             elif self._index.is_email_taken(account.email, account.idnumber):
-                results[index] = OperationResult("rejected", "email-taken")  # to the API, another case is another address
+                results[index] = OperationResult(
+                    "rejected", "email-taken"
+                )  # to the API, another case is another address
             else:
-                documents[index] = build_update(account, current, self._dates) if current else build_create(account, self._dates)
+                documents[index] = (
+                    build_update(account, current, self._dates) if current else build_create(account, self._dates)
+                )
         replies = await self._call.mutate(list(documents.values()))
         retries: AccountsByIndex = {}
         for index, reply in zip(documents, replies, strict=True):
@@ -106,7 +112,12 @@ class AccountWriter:
                 if (before is None) != (after is None):
                     retries[index] = desired[index]
         shifted = [desired[index] for index in retries if results[index] == DATE_NOT_KEPT]
-        for day in {profile_field.value for account in shifted for profile_field in account.fields if self._is_date_shifted(account, profile_field)}:
+        for day in {
+            profile_field.value
+            for account in shifted
+            for profile_field in account.fields
+            if self._is_date_shifted(account, profile_field)
+        }:
             self._dates.record_mismatch(day)
         return retries
 

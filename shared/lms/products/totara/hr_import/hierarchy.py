@@ -6,9 +6,9 @@ from typing import Final
 from shared.lms.products.totara.hr_import import rows
 from shared.lms.products.totara.hr_import.plan import LATER_PARENT, plan_items
 from shared.lms.products.totara.hr_import.upload import ImportUploader
-from shared.lms.products.totara.rules import validate_item, normalise_item
+from shared.lms.products.totara.rules import normalise_item, validate_item
 from shared.lms.products.totara.settings import HrImportSettings
-from shared.lms.writer_port import OperationResult, HierarchyItem
+from shared.lms.writer_port import HierarchyItem, OperationResult
 
 _ELEMENTS: Final = {"organisation": "org", "position": "pos"}
 
@@ -50,7 +50,9 @@ class HierarchyWriter:
                 results[element, key] = OperationResult("rejected", plan.refused[key])
             else:
                 is_deferred = key in plan.deferred
-                results[element, key] = OperationResult("unknown", LATER_PARENT) if is_deferred else OperationResult("accepted")
+                results[element, key] = (
+                    OperationResult("unknown", LATER_PARENT) if is_deferred else OperationResult("accepted")
+                )
         return [rows.item_row(item, framework) for item in plan.order]
 
     def _validate(self, item: HierarchyItem, framework: str) -> str:

@@ -111,7 +111,10 @@ def read_log(content: bytes) -> list[LogLine]:
         indexes = [header.index(name) for name in COLUMNS]
         records = [[row[index] for index in indexes] for row in rows[1:] if row]
         # The report writes levels with a capital; who set it up may have chosen another form for the others.
-        lines = [LogLine(int(cells[0]), cells[1].lower(), cells[2].lower(), cells[3].lower(), cells[4], cells[5]) for cells in records]
+        lines = [
+            LogLine(int(cells[0]), cells[1].lower(), cells[2].lower(), cells[3].lower(), cells[4], cells[5])
+            for cells in records
+        ]
     except (ValueError, IndexError, csv.Error):
         raise LmsMisconfiguredError(
             "the HR Import log report must be CSV in UTF-8 with the columns id, element, log type, action, info and "

@@ -65,7 +65,9 @@ class JobPlan:
 
 def plan_jobs(jobs: Mapping[str, JobAssignment]) -> JobPlan:
     """Break management cycles: two new rows that manage each other are both rejected."""
-    depends_on = {key: job.manager_job for key, job in jobs.items() if job.manager_job in jobs and job.manager_job != key}
+    depends_on = {
+        key: job.manager_job for key, job in jobs.items() if job.manager_job in jobs and job.manager_job != key
+    }
     unmanaged = {min(cycle) for cycle in _find_cycles(depends_on)}
     for key in unmanaged:
         del depends_on[key]

@@ -48,7 +48,9 @@ def account_row(account: Account, settings: HrImportSettings) -> Row:
     if settings.delete_mode == "keep":
         row["suspended"] = "1" if account.suspended else ""
     for profile_field in account.fields:
-        row[f"customfield_{profile_field.name}"] = format_date(profile_field.value, settings) if profile_field.kind == "date" else profile_field.value
+        row[f"customfield_{profile_field.name}"] = (
+            format_date(profile_field.value, settings) if profile_field.kind == "date" else profile_field.value
+        )
     return row
 
 

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, Final, Literal, Self
 
 from shared.errors import ConfigurationError
-from shared.lms.driver_state import StateEntries, DriverState, DriverStateStorage
+from shared.lms.driver_state import DriverState, DriverStateStorage, StateEntries
 
 STARTED: Final = time.time()
 """When this process began."""

@@ -3,14 +3,14 @@
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final, Literal
 
-from shared.clock import Clock
+from shared.common.clock import Clock
 from shared.errors import BridgeError, LmsBusyError
 from shared.lms.products.totara.drop_folder import DropFolder
 from shared.lms.products.totara.hr_import import log, rows
 from shared.lms.products.totara.hr_import.rows import FORCED, Row
-from shared.lms.products.totara.hr_import.state import LoggedResult, ImportState, SentRow
+from shared.lms.products.totara.hr_import.state import ImportState, LoggedResult, SentRow
 from shared.lms.products.totara.settings import HrImportSettings
-from shared.lms.writer_port import OperationResult, Finding, DeferredResult
+from shared.lms.writer_port import DeferredResult, Finding, OperationResult
 
 ELEMENTS: Final = ("org", "pos", "user", "jobassignment")
 
@@ -46,7 +46,9 @@ class ImportUploader:
         """Check the folder and read the log."""
         await self._drop_folder.is_pending("user.csv")
         await self._read_log()
-        return [DELETE_MODE_FINDING] if self._state.has_deleted_users and self._settings.delete_mode == "suspend" else []
+        return (
+            [DELETE_MODE_FINDING] if self._state.has_deleted_users and self._settings.delete_mode == "suspend" else []
+        )
 
     async def fetch_deferred_results(self) -> list[DeferredResult]:
         """Read the log and return the unacknowledged results."""
@@ -55,7 +57,11 @@ class ImportUploader:
         self._returned_count = len(results)
         existing = self._state.items("user")
         return [
-            DeferredResult(_KINDS[entry.element], entry.key, OperationResult(entry.status, entry.code, account_exists=existing.get(entry.key, False)))
+            DeferredResult(
+                _KINDS[entry.element],
+                entry.key,
+                OperationResult(entry.status, entry.code, account_exists=existing.get(entry.key, False)),
+            )
             for entry in results
         ]
 
@@ -67,10 +73,14 @@ class ImportUploader:
         self._returned_count = 0
         await self._state.flush()
 
-    async def deliver_users(self, new_rows: Iterable[Row], *, forced: bool = False, untracked: Collection[str] = ()) -> None:
+    async def deliver_users(
+        self, new_rows: Iterable[Row], *, forced: bool = False, untracked: Collection[str] = ()
+    ) -> None:
         """Deliver ``user.csv`` unless it is empty. ``untracked`` rows get no results, because they will be resent."""
         file_rows = list(new_rows)
-        await self.deliver("user", rows.user_columns(file_rows, self._settings), file_rows, forced=forced, untracked=untracked)
+        await self.deliver(
+            "user", rows.user_columns(file_rows, self._settings), file_rows, forced=forced, untracked=untracked
+        )
 
     async def deliver_jobs(self, new_rows: Iterable[Row], *, untracked: Collection[str] = ()) -> None:
         """Deliver ``jobassignment.csv`` unless it is empty."""

@@ -9,31 +9,37 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
-from shared.clock import Clock
+from shared.common.clock import Clock
 from shared.lms.products.totara.drop_folder import DropFolder
 from shared.lms.products.totara.hr_import import rows
 from shared.lms.products.totara.hr_import.hierarchy import HierarchyWriter
-from shared.lms.products.totara.hr_import.plan import LATER_EMAIL, LATER_MANAGER, plan_emails, plan_jobs, find_duplicates
+from shared.lms.products.totara.hr_import.plan import (
+    LATER_EMAIL,
+    LATER_MANAGER,
+    find_duplicates,
+    plan_emails,
+    plan_jobs,
+)
 from shared.lms.products.totara.hr_import.state import ImportState
 from shared.lms.products.totara.hr_import.upload import ImportUploader
 from shared.lms.products.totara.rules import (
     NOT_BY_THIS_DRIVER,
+    normalise_account,
+    normalise_job,
     validate_account,
     validate_job,
     validate_text,
-    normalise_account,
-    normalise_job,
 )
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.writer_port import (
     Account,
-    OperationResult,
+    AccountSearchCriteria,
     Candidate,
+    DeferredResult,
     Finding,
     HierarchyItem,
     JobAssignment,
-    DeferredResult,
-    AccountSearchCriteria,
+    OperationResult,
 )
 
 RESEND_DELAY_SECONDS: Final = 900.0
@@ -94,9 +100,16 @@ class HrImport:
     async def suspend(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Write rows that suspend."""
         if self._settings.delete_mode == "suspend":
-            valid = {idnumber: rows.suspended_row(idnumber) for idnumber in idnumbers if not validate_text(idnumber, 255, required=True)}
+            valid = {
+                idnumber: rows.suspended_row(idnumber)
+                for idnumber in idnumbers
+                if not validate_text(idnumber, 255, required=True)
+            }
             await self._uploader.deliver_users(valid.values())
-            return [ACCEPTED if idnumber in valid else OperationResult("rejected", "idnumber-invalid") for idnumber in idnumbers]
+            return [
+                ACCEPTED if idnumber in valid else OperationResult("rejected", "idnumber-invalid")
+                for idnumber in idnumbers
+            ]
         return await self._write_suspension_rows(idnumbers, suspended=True)
 
     async def reactivate(self, idnumbers: Sequence[str]) -> list[OperationResult]:

@@ -10,11 +10,18 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.certifications.rules import METHODS, RenewalTerms, calculate_renewal
+from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.site import SandboxTotara
-from services.competency.renewal.periods import to_utc, midnight
-from services.competency.renewal.predict import UploadAction, TotaraCertificationState, UploadRow, after_learner, after_upload, after_hourly_task
+from services.competency.renewal.periods import midnight, to_utc
+from services.competency.renewal.predict import (
+    TotaraCertificationState,
+    UploadAction,
+    UploadRow,
+    after_hourly_task,
+    after_learner,
+    after_upload,
+)
 from services.competency.renewal.totara_expiry import RenewalRules, calculate_dates
 
 LONDON = ZoneInfo("Europe/London")

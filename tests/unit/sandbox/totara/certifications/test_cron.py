@@ -6,8 +6,8 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.certifications.rules import METHODS, RenewalTerms, UnusableSettingsError, calculate_renewal
+from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.site import SandboxTotara
 from shared.lms.files import load_lms_profile, read_completions
 

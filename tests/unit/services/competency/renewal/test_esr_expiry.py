@@ -6,7 +6,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.renewal.esr_expiry import ExpiryRules, DayRule, expiry_from_esr, expiry_from_lms, expiry_from_local_period
+from services.competency.renewal.esr_expiry import (
+    DayRule,
+    ExpiryRules,
+    expiry_from_esr,
+    expiry_from_lms,
+    expiry_from_local_period,
+)
 from services.competency.renewal.periods import MonthRule, Period, PeriodUnit
 
 

@@ -6,8 +6,17 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.renewal.periods import MonthRule, Period, PeriodUnit, to_utc, midnight, subtract_period, add_period, uk_day
-from shared.clock import LONDON
+from services.competency.renewal.periods import (
+    MonthRule,
+    Period,
+    PeriodUnit,
+    add_period,
+    midnight,
+    subtract_period,
+    to_utc,
+    uk_day,
+)
+from shared.common.clock import LONDON
 from shared.errors import ConfigurationError
 
 DAYS = st.dates(date(1990, 1, 1), date(2080, 12, 31))
@@ -61,8 +70,12 @@ def test_the_wall_clock_is_kept_over_summer_time() -> None:
 
 
 def test_a_time_that_is_skipped_is_moved_on_and_one_that_comes_twice_is_the_first() -> None:
-    assert add_period(datetime(2026, 3, 28, 1, 30, tzinfo=UTC), period("1 day")) == datetime(2026, 3, 29, 1, 30, tzinfo=UTC)
-    assert add_period(datetime(2026, 10, 24, 0, 30, tzinfo=UTC), period("1 day")) == datetime(2026, 10, 25, 0, 30, tzinfo=UTC)
+    assert add_period(datetime(2026, 3, 28, 1, 30, tzinfo=UTC), period("1 day")) == datetime(
+        2026, 3, 29, 1, 30, tzinfo=UTC
+    )
+    assert add_period(datetime(2026, 10, 24, 0, 30, tzinfo=UTC), period("1 day")) == datetime(
+        2026, 10, 25, 0, 30, tzinfo=UTC
+    )
 
 
 def test_the_uk_day_of_a_moment_late_in_the_evening_utc_is_the_next_one_in_summer() -> None:

@@ -7,17 +7,17 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.renewal.periods import Period, PeriodUnit, to_utc, midnight
+from services.competency.renewal.periods import Period, PeriodUnit, midnight, to_utc
 from services.competency.renewal.predict import (
-    UploadAction,
-    UploadEffect,
+    HourlyTransition,
     TotaraCertificationState,
     TotaraStatus,
-    HourlyTransition,
+    UploadAction,
+    UploadEffect,
     UploadRow,
+    after_hourly_task,
     after_learner,
     after_upload,
-    after_hourly_task,
     predict_state,
 )
 from services.competency.renewal.totara_expiry import RenewalMethod, RenewalRules
@@ -25,14 +25,21 @@ from services.competency.renewal.totara_expiry import RenewalMethod, RenewalRule
 COMPLETION = RenewalRules.parse("completion", "1 year", "1 month")
 EXPIRY = RenewalRules.parse("expiry", "1 year", "1 month")
 FIXED = RenewalRules.parse("fixed", "1 year", "2 month", "6 month")
-H, R, C, AC = UploadEffect.HISTORY_ROW, UploadEffect.HISTORY_REPLACED, UploadEffect.CERTIFIED, UploadEffect.ARCHIVED_AND_CERTIFIED
+H, R, C, AC = (
+    UploadEffect.HISTORY_ROW,
+    UploadEffect.HISTORY_REPLACED,
+    UploadEffect.CERTIFIED,
+    UploadEffect.ARCHIVED_AND_CERTIFIED,
+)
 
 
 def at(text: str) -> datetime:
     return to_utc(datetime.fromisoformat(text))
 
 
-def put(held: TotaraCertificationState, day: str, renewal: RenewalRules = COMPLETION, action: int = 1, due: str = "") -> TotaraCertificationState:
+def put(
+    held: TotaraCertificationState, day: str, renewal: RenewalRules = COMPLETION, action: int = 1, due: str = ""
+) -> TotaraCertificationState:
     return after_upload(held, renewal, upload(day, action, due)).record
 
 
@@ -43,8 +50,16 @@ def upload(day: str, action: int = 1, due: str = "") -> UploadRow:
 def standing(state: TotaraStatus) -> TotaraCertificationState:
     """Someone whose last completion was on 1 June 2025, with a year to run."""
     certified = put(TotaraCertificationState(), "2025-06-01")
-    by_then = {TotaraStatus.CERTIFIED: "2025-07-01", TotaraStatus.WINDOW_OPEN: "2026-05-15", TotaraStatus.EXPIRED: "2026-07-01"}
-    return TotaraCertificationState() if state is TotaraStatus.ASSIGNED else after_hourly_task(certified, at(by_then[state]))[0]
+    by_then = {
+        TotaraStatus.CERTIFIED: "2025-07-01",
+        TotaraStatus.WINDOW_OPEN: "2026-05-15",
+        TotaraStatus.EXPIRED: "2026-07-01",
+    }
+    return (
+        TotaraCertificationState()
+        if state is TotaraStatus.ASSIGNED
+        else after_hourly_task(certified, at(by_then[state]))[0]
+    )
 
 
 @pytest.mark.parametrize(
@@ -64,7 +79,9 @@ def standing(state: TotaraStatus) -> TotaraCertificationState:
         (TotaraStatus.EXPIRED, 2, (C, C, C)),
     ],
 )
-def test_the_action_matrix_holds_in_all_its_cells(state: TotaraStatus, action: int, effects: tuple[UploadEffect, ...]) -> None:
+def test_the_action_matrix_holds_in_all_its_cells(
+    state: TotaraStatus, action: int, effects: tuple[UploadEffect, ...]
+) -> None:
     held = standing(state)
     assert held.state is state
     days = ("2025-05-01", "2025-06-01", "2025-08-01")
@@ -141,7 +158,10 @@ def test_a_window_does_not_open_in_the_very_second_it_begins() -> None:
 def test_a_suspended_person_is_frozen_and_caught_up_on_at_once() -> None:
     held = replace(put(TotaraCertificationState(), "2025-06-01"), suspended=True)
     assert after_hourly_task(held, at("2030-01-01")) == (held, ())
-    assert after_hourly_task(replace(held, suspended=False), at("2030-01-01"))[1] == (HourlyTransition.WINDOW_OPENED, HourlyTransition.EXPIRED)
+    assert after_hourly_task(replace(held, suspended=False), at("2030-01-01"))[1] == (
+        HourlyTransition.WINDOW_OPENED,
+        HourlyTransition.EXPIRED,
+    )
 
 
 def test_a_window_longer_than_the_active_period_is_stuck_and_any_date_replaces_it() -> None:
@@ -220,7 +240,9 @@ LIVES = st.lists(UPLOADS | DAYS, max_size=8)
 def lived(renewal: RenewalRules, life: list[UploadRow | datetime]) -> TotaraCertificationState:
     held = TotaraCertificationState()
     for one in life:
-        held = after_upload(held, renewal, one).record if isinstance(one, UploadRow) else after_hourly_task(held, one)[0]
+        held = (
+            after_upload(held, renewal, one).record if isinstance(one, UploadRow) else after_hourly_task(held, one)[0]
+        )
     return held
 
 

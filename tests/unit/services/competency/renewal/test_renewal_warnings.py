@@ -8,10 +8,24 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.competency.renewal.esr_expiry import Expiry, expiry_from_esr
-from services.competency.renewal.periods import to_utc, midnight
-from services.competency.renewal.predict import UploadAction, TotaraCertificationState, TotaraStatus, UploadRow, after_upload, after_hourly_task, predict_state
+from services.competency.renewal.periods import midnight, to_utc
+from services.competency.renewal.predict import (
+    TotaraCertificationState,
+    TotaraStatus,
+    UploadAction,
+    UploadRow,
+    after_hourly_task,
+    after_upload,
+    predict_state,
+)
+from services.competency.renewal.renewal_warnings import (
+    WITHHOLD_CODES,
+    RenewalCode,
+    RenewalWarning,
+    file_warnings,
+    upload_warnings,
+)
 from services.competency.renewal.totara_expiry import RenewalRules
-from services.competency.renewal.renewal_warnings import WITHHOLD_CODES, RenewalCode, RenewalWarning, file_warnings, upload_warnings
 
 COMPLETION = RenewalRules.parse("completion", "1 year", "1 month")
 EXPIRY = RenewalRules.parse("expiry", "1 year", "1 month")
@@ -31,12 +45,18 @@ def certified(day: str, renewal: RenewalRules = COMPLETION, now: str = NOW) -> T
 
 
 def found(
-    held: TotaraCertificationState, row: UploadRow, renewal: RenewalRules = COMPLETION, esr: Expiry | None = None, now: str = NOW
+    held: TotaraCertificationState,
+    row: UploadRow,
+    renewal: RenewalRules = COMPLETION,
+    esr: Expiry | None = None,
+    now: str = NOW,
 ) -> list[RenewalWarning]:
     return list(upload_warnings(held, renewal, row, at(now), esr))
 
 
-def codes(held: TotaraCertificationState, row: UploadRow, renewal: RenewalRules = COMPLETION, esr: Expiry | None = None) -> set[RenewalCode]:
+def codes(
+    held: TotaraCertificationState, row: UploadRow, renewal: RenewalRules = COMPLETION, esr: Expiry | None = None
+) -> set[RenewalCode]:
     return {one.code for one in found(held, row, renewal, esr)}
 
 
@@ -80,7 +100,9 @@ def test_an_expiry_that_esr_does_not_have_is_told_and_one_that_is_not_known_is_n
         (replace(certified("2025-06-01"), baseline=None), upload("2026-02-01"), {RenewalCode.INCONSISTENT}),
     ],
 )
-def test_each_harm_of_a_row_has_its_code(held: TotaraCertificationState, row: UploadRow, expected: set[RenewalCode]) -> None:
+def test_each_harm_of_a_row_has_its_code(
+    held: TotaraCertificationState, row: UploadRow, expected: set[RenewalCode]
+) -> None:
     assert codes(held, row) == expected
 
 
@@ -93,7 +115,9 @@ def test_an_expired_person_without_due_date_loses_the_anniversary_except_by_comp
 
 
 def test_a_window_longer_than_the_active_period_is_told() -> None:
-    assert codes(TotaraCertificationState(), upload("2026-02-10"), RenewalRules.parse("completion", "1 year", "2 year")) == {RenewalCode.NEVER_OPENS}
+    assert codes(
+        TotaraCertificationState(), upload("2026-02-10"), RenewalRules.parse("completion", "1 year", "2 year")
+    ) == {RenewalCode.NEVER_OPENS}
 
 
 def test_an_upload_that_takes_an_extension_back_is_told() -> None:
@@ -119,7 +143,12 @@ def test_two_rows_of_one_person_in_a_file_and_a_date_that_is_current_are_told_by
 
 
 def test_what_is_kept_back_does_not_include_what_is_only_worth_knowing() -> None:
-    assert {RenewalCode.PAST_WINDOW, RenewalCode.DATES_DIFFER, RenewalCode.IN_THE_FUTURE, RenewalCode.SUSPENDED} & WITHHOLD_CODES == set()
+    assert {
+        RenewalCode.PAST_WINDOW,
+        RenewalCode.DATES_DIFFER,
+        RenewalCode.IN_THE_FUTURE,
+        RenewalCode.SUSPENDED,
+    } & WITHHOLD_CODES == set()
 
 
 DAYS = st.dates(date(2018, 1, 1), date(2027, 1, 1)).map(midnight)

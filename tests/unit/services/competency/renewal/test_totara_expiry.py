@@ -6,9 +6,25 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.renewal.periods import Period, PeriodUnit, to_utc, midnight, subtract_period, add_period, uk_day
-from services.competency.renewal.totara_expiry import CertificationDates, RenewalMethod, RenewalRules, dates_for_history, dates_for_learner, dates_for_upload, calculate_dates
-from shared.clock import LONDON
+from services.competency.renewal.periods import (
+    Period,
+    PeriodUnit,
+    add_period,
+    midnight,
+    subtract_period,
+    to_utc,
+    uk_day,
+)
+from services.competency.renewal.totara_expiry import (
+    CertificationDates,
+    RenewalMethod,
+    RenewalRules,
+    calculate_dates,
+    dates_for_history,
+    dates_for_learner,
+    dates_for_upload,
+)
+from shared.common.clock import LONDON
 from shared.errors import ConfigurationError
 
 YEAR = ("1 year", "1 month")
@@ -118,8 +134,12 @@ def test_an_upload_of_today_s_bare_date_is_older_than_the_learner_s_own_completi
 
 
 def test_a_window_longer_than_the_active_period_leaves_dates_out_of_order() -> None:
-    assert not dates_for_upload(RenewalRules.parse("completion", "1 month", "1 year"), at("2026-06-01"), None, None).is_ordered
-    assert dates_for_upload(RenewalRules.parse("completion", "1 month", "1 month"), at("2026-06-01"), None, None).is_ordered
+    assert not dates_for_upload(
+        RenewalRules.parse("completion", "1 month", "1 year"), at("2026-06-01"), None, None
+    ).is_ordered
+    assert dates_for_upload(
+        RenewalRules.parse("completion", "1 month", "1 month"), at("2026-06-01"), None, None
+    ).is_ordered
 
 
 @pytest.mark.parametrize(("active", "window"), [("", "1 month"), ("0 year", "1 month"), ("1 year", ""), ("x", "y")])
@@ -160,7 +180,9 @@ BY_FIXED = st.builds(RenewalRules, st.just(RenewalMethod.FIXED), SPANS, SPANS, S
 WHOLE_YEARS = st.builds(Period, st.integers(1, 5), st.just(PeriodUnit.YEAR))
 
 
-def result(renewal: RenewalRules, completed: datetime, expires: datetime | None, due: datetime | None) -> CertificationDates:
+def result(
+    renewal: RenewalRules, completed: datetime, expires: datetime | None, due: datetime | None
+) -> CertificationDates:
     return calculate_dates(renewal, completed, expires, due)
 
 

@@ -8,8 +8,19 @@ from typing import Any
 import msgspec
 import pytest
 
-from services.console.dead_letters.validation import RecordFinding, RecordValidator, clear_profile_cache, list_new_findings
-from services.console.dead_letters.forecast import FORMAT_CODES, ExpectedResult, LetterFacts, forecast_replay, forecast_discard
+from services.console.dead_letters.forecast import (
+    FORMAT_CODES,
+    ExpectedResult,
+    LetterFacts,
+    forecast_discard,
+    forecast_replay,
+)
+from services.console.dead_letters.validation import (
+    RecordFinding,
+    RecordValidator,
+    clear_profile_cache,
+    list_new_findings,
+)
 from shared import records
 from shared.accounting import Fate
 from shared.codes import MessageCode

@@ -5,19 +5,25 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.console.dead_letters.validation import RecordFinding, RecordValidator, get_advice, get_meaning, list_new_findings
+from services.console.dead_letters.validation import (
+    RecordFinding,
+    RecordValidator,
+    get_advice,
+    get_meaning,
+    list_new_findings,
+)
 from services.console.domain import (
-    DeadLetterError,
-    DeadLetter,
     BulkOperation,
+    DeadLetter,
+    DeadLetterError,
     check_approve,
     check_resume,
     check_reverse,
     check_start,
     check_undo,
+    is_same_person,
     needs_approval,
     next_stage,
-    is_same_person,
     should_halt,
 )
 from services.console.search_hashes import compute_search_hashes, generate_key, hash_staff_number
@@ -140,7 +146,9 @@ def test_staff_numbers_are_found_in_records_and_within_events() -> None:
 
 def test_a_completion_of_an_account_is_found_by_the_person_id_alone() -> None:
     key = generate_key()
-    found = compute_search_hashes(key, message({"user_idnumber": "991-77", "reference": "r"}, "completion.upsert", "lms"))
+    found = compute_search_hashes(
+        key, message({"user_idnumber": "991-77", "reference": "r"}, "completion.upsert", "lms")
+    )
     assert found.staff == (hash_staff_number(key, "991", "77"),)
 
 

@@ -6,9 +6,15 @@ from typing import Any
 import pytest
 
 from services.console.web import formatting
-from services.console.web.night_summary import SummarySection, NightData, date_in_file_name, summarise_night, worst_state
-from shared.attention.issues import Issue, IssueKind
-from shared.clock import LONDON
+from services.console.web.night_summary import (
+    NightData,
+    SummarySection,
+    date_in_file_name,
+    summarise_night,
+    worst_state,
+)
+from shared.common.clock import LONDON
+from shared.contracts.issues import Issue, IssueKind
 
 TODAY = date(2026, 3, 4)
 

@@ -9,7 +9,16 @@ from pydantic import ValidationError
 
 from services.console.web.access import rights
 from services.console.web.access.demo import ACCOUNTS, DemoAccounts
-from services.console.web.access.rights import API, BRIDGE_TOKEN_ROLES, PAGES, ROLES, Caller, OpenAccess, Right, resolve_grants
+from services.console.web.access.rights import (
+    API,
+    BRIDGE_TOKEN_ROLES,
+    PAGES,
+    ROLES,
+    Caller,
+    OpenAccess,
+    Right,
+    resolve_grants,
+)
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings, RoleName, SignIn
 

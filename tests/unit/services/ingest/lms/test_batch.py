@@ -13,11 +13,11 @@ from hypothesis import strategies as st
 from services.ingest.lms.batch import MAX_BATCH_RECORDS, Batch, BatchTooLargeError, read_batch
 from services.ingest.lms.file_names import COMPLETIONS_NAME
 from services.ingest.lms.files import LmsFileSource
-from services.ingest.source import SourceLine, FileOffset
+from services.ingest.source import FileOffset, SourceLine
 from shared.codes import LmsCode
 from shared.esr.faults import RecordCode
+from shared.formats.parsing.unicode import normalise_typography
 from shared.lms.files import FIELDS, list_lms_profiles, load_lms_profile
-from shared.saved.unicode import normalise_typography
 
 ITEM = {
     "reference": "r1",

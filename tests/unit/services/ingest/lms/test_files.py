@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.ingest.lms.files import LmsFileSource
-from services.ingest.source import FileCheckResult, SourceLine, FileOffset, SnapshotReport, ReportRowKey
+from services.ingest.source import FileCheckResult, FileOffset, ReportRowKey, SnapshotReport, SourceLine
 from shared.accounting import Fate
 from shared.errors import ConfigurationError
 from shared.lms.files import FIELDS, NATIVE_PROFILE_NAME, load_lms_profile
@@ -216,10 +216,14 @@ def test_a_file_is_read_by_the_first_profile_whose_pattern_its_name_fits(tmp_pat
         "H*": load_lms_profile("totara-certification-report"),
     }
     source = LmsFileSource(load_lms_profile(NATIVE_PROFILE_NAME), "999", others)
-    assert source.report_for("History of Fire_2026-03-03_7.csv") == SnapshotReport("totara-certification-history", current=False)
+    assert source.report_for("History of Fire_2026-03-03_7.csv") == SnapshotReport(
+        "totara-certification-history", current=False
+    )
     assert source.report_for("Here.csv") == SnapshotReport("totara-certification-report", current=True)
     assert source.report_for("history.csv") is None
-    named = LmsFileSource(load_lms_profile(NATIVE_PROFILE_NAME), "999", {"done.csv": load_lms_profile("totara-certification-report")})
+    named = LmsFileSource(
+        load_lms_profile(NATIVE_PROFILE_NAME), "999", {"done.csv": load_lms_profile("totara-certification-report")}
+    )
     assert [bool(named.report_for(name)) for name in ("done.csv", "done (12).csv", "done 2.csv")] == [True, True, False]
     assert source.report_for(f"api-{'0a' * 16}.csv") is None
     heading = "User ID Number,Certification ID Number,Completion Date,Expiry Date"

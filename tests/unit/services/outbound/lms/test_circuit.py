@@ -9,9 +9,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.outbound.accounts.guard import SuspensionCounts, should_hold
-from services.outbound.lms.circuit import BUSY_BACKOFF_SECONDS, INITIAL_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS, MISCONFIGURED_BACKOFF_SECONDS, Circuit
+from services.outbound.lms.circuit import (
+    BUSY_BACKOFF_SECONDS,
+    INITIAL_BACKOFF_SECONDS,
+    MAX_BACKOFF_SECONDS,
+    MISCONFIGURED_BACKOFF_SECONDS,
+    Circuit,
+)
 from services.outbound.lms.drivers import create_drivers
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy
 from shared.errors import LmsUnavailableError
@@ -23,7 +29,10 @@ from tests.unit.shared.lms.memory_storage import Records
 def test_a_site_that_was_away_is_left_alone_for_a_while() -> None:
     assert Circuit().allows_calls(0)
     away = Circuit().after_failure(100, "LMS_UNAVAILABLE")
-    assert (away.allows_calls(100 + INITIAL_BACKOFF_SECONDS - 0.01), away.allows_calls(100 + INITIAL_BACKOFF_SECONDS)) == (False, True)
+    assert (
+        away.allows_calls(100 + INITIAL_BACKOFF_SECONDS - 0.01),
+        away.allows_calls(100 + INITIAL_BACKOFF_SECONDS),
+    ) == (False, True)
 
 
 @given(st.integers(1, 60))

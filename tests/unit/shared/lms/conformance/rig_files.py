@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
 
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.lms.products.files.writer import FilesDriver
 from shared.lms.writer_port import Candidate, JobAssignment
 from tests.unit.shared.lms.conformance.rigs import NOW, VPD, LearningSite, Rig

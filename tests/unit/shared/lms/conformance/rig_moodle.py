@@ -13,7 +13,7 @@ import httpx2
 
 from sandbox.moodle.http import create_app
 from sandbox.moodle.site import TOKEN, SandboxMoodle
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config.lms import LmsSettings
 from shared.lms.account_settings import FieldMapping
 from shared.lms.products.moodle.settings import MoodleSettings

@@ -9,7 +9,7 @@ import httpx2
 from sandbox.lms.http import create_app
 from sandbox.lms.operations import EnsureAccount
 from sandbox.lms.site import SandboxLms
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.writer_port import Candidate, HierarchyItem, JobAssignment
 from tests.unit.shared.lms.conformance.rigs import LEARNER, VPD, LearningSite, Rig

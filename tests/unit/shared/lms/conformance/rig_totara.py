@@ -12,7 +12,7 @@ from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.http import create_app
 from sandbox.totara.site import SandboxTotara
 from sandbox.totara.users import as_day
-from shared.clock import LONDON, FixedClock
+from shared.common.clock import LONDON, FixedClock
 from shared.config.lms import LmsSettings
 from shared.errors import LmsUnavailableError
 from shared.lms.products.totara.drop_folder import LocalDropFolder

@@ -15,7 +15,7 @@ from typing import Any
 import httpx2
 import pytest
 
-from shared.clock import LONDON
+from shared.common.clock import LONDON
 from shared.config.lms import LmsSettings
 from shared.lms.product import Capability
 from shared.lms.registry import PRODUCTS, list_drivers

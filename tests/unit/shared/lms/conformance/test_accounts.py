@@ -8,7 +8,14 @@ import pytest
 
 from shared.errors import LmsUnavailableError
 from shared.lms.product import Capability
-from shared.lms.writer_port import Account, OperationResult, JobAssignment, ProfileField, AccountSearchCriteria, SupportsDeferredResults
+from shared.lms.writer_port import (
+    Account,
+    AccountSearchCriteria,
+    JobAssignment,
+    OperationResult,
+    ProfileField,
+    SupportsDeferredResults,
+)
 from tests.unit.shared.lms.conformance.rigs import Rig, list_driver_names, load_harness
 
 FERN = Account(

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config.secret_file import create_secret_reader
 from shared.errors import LmsUnavailableError
 from shared.lms.account_settings import LinkSettings

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.config.secret_file import create_secret_reader
 from shared.errors import LmsUnavailableError
 from shared.lms.contexts import ReaderContext
@@ -79,7 +79,9 @@ class Poller:
 
     async def poll(self) -> None:
         self.clock.set(self.clock.now() + timedelta(hours=1))
-        context = ReaderContext(VPD, self.settings, self.clock, self.store, partial(create_secret_reader, VPD), self.site.transport)
+        context = ReaderContext(
+            VPD, self.settings, self.clock, self.store, partial(create_secret_reader, VPD), self.site.transport
+        )
         reader = self.feed.create_reader(context)
         try:
             assert await reader.read() is False

@@ -8,7 +8,7 @@ import pytest
 
 from services.ingest.lms.batch import read_batch
 from services.ingest.non_staff.batch import read_people
-from shared.lms.files import load_lms_profile, non_staff_profile, native_profile, read_completions, validate_lms_file
+from shared.lms.files import load_lms_profile, native_profile, non_staff_profile, read_completions, validate_lms_file
 
 PEOPLE = "reference,kind,first_name,last_name,start"
 FERN = "V-1,volunteer,Fern,Sampleton,02/01/2026"

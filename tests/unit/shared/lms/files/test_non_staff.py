@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 
-from services.competency.decision_events import publish_decision, line_outcome
+from services.competency.decision_events import line_outcome, publish_decision
 from services.competency.domain import Catalogue, Definition, decide
-from services.ingest.domain import TRUST_STREAM, StreamFile, AdmissionDecision, decide_admissions
+from services.ingest.domain import TRUST_STREAM, AdmissionDecision, StreamFile, decide_admissions
 from services.ingest.lms.batch import Batch, BatchTooLargeError
 from services.ingest.non_staff.batch import COLUMNS, read_people
 from services.ingest.non_staff.files import NonStaffFileSource
-from services.ingest.source import SourceLine, FileOffset
+from services.ingest.source import FileOffset, SourceLine
 from shared import config, events
 from shared.accounting import Fate
 from shared.db.unit_of_work import UnitOfWork

@@ -6,7 +6,7 @@ import pytest
 
 from shared.config import load_config
 from shared.errors import ConfigurationError
-from shared.lms.files import NON_STAFF, NATIVE_PROFILE_NAME, is_lms_profile, list_lms_profiles, load_lms_profile
+from shared.lms.files import NATIVE_PROFILE_NAME, NON_STAFF, is_lms_profile, list_lms_profiles, load_lms_profile
 
 SOUND = """
 lms_profile: ours

@@ -13,11 +13,11 @@ import pytest_asyncio
 
 from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
-from shared.clock import FixedClock
+from shared.common.clock import FixedClock
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.files.writer import FilesDriver
 from shared.lms.products.sandbox.writer import SandboxDriver
-from shared.lms.writer_port import Account, OperationResult, Candidate, Certification, Evidence, ProfileField
+from shared.lms.writer_port import Account, Candidate, Certification, Evidence, OperationResult, ProfileField
 
 Driver = SandboxDriver | FilesDriver
 
@@ -144,7 +144,11 @@ async def test_a_driver_can_be_closed_unused(port: Driver) -> None:
 
 
 def test_only_a_refusal_leaves_something_to_be_done() -> None:
-    assert [OperationResult(status).is_successful for status in ("applied", "accepted", "rejected")] == [True, True, False]
+    assert [OperationResult(status).is_successful for status in ("applied", "accepted", "rejected")] == [
+        True,
+        True,
+        False,
+    ]
 
 
 # The sandbox

@@ -10,7 +10,7 @@ import pytest_asyncio
 
 from sandbox.moodle.site import SERVICE_ACCOUNT
 from shared.errors import LmsMisconfiguredError
-from shared.lms.writer_port import Account, OperationResult, ProfileField, AccountSearchCriteria
+from shared.lms.writer_port import Account, AccountSearchCriteria, OperationResult, ProfileField
 from tests.unit.shared.lms.conformance.rig_moodle import KNOWN, Moodle, furnished, moodle, seen, settings
 
 APPLIED = OperationResult("applied")
@@ -361,7 +361,9 @@ async def test_candidates_share_something_and_bring_their_profile_fields(it: Moo
         "d": {"idnumber": "", "lastname": "O'Placeholder2"},
     }.items():
         it.site.add_account(username=name, firstname="A", email=f"{name}@t.example", **values)
-    sought = AccountSearchCriteria("999-5", username="b", email="ZOE@trust.example", last_name="O'Placeholder", employee_number="EMP7")
+    sought = AccountSearchCriteria(
+        "999-5", username="b", email="ZOE@trust.example", last_name="O'Placeholder", employee_number="EMP7"
+    )
     (found, none) = await it.driver.find_candidates([sought, AccountSearchCriteria("999-6")])
     assert [one.username for one in found] == ["zoe", "emp7", "b", "c"]
     assert found[0] == seen(it.site, "999-1")

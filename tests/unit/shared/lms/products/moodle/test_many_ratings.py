@@ -10,7 +10,7 @@ from sandbox.moodle import plugin
 from sandbox.moodle.access import FUNCTIONS, PLUGIN
 from sandbox.moodle.site import SandboxMoodle
 from shared.errors import LmsMisconfiguredError
-from shared.lms.writer_port import OperationResult, Certification
+from shared.lms.writer_port import Certification, OperationResult
 from tests.unit.shared.lms.products.moodle import test_ratings
 from tests.unit.shared.lms.products.moodle.test_ratings import (
     APPLIED,

@@ -24,7 +24,7 @@ from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableErr
 from shared.lms.products.moodle.accounts.search import MoodleSearch
 from shared.lms.products.moodle.writer import MoodleRest
 from shared.lms.web_services.client import MoodleClient
-from shared.lms.writer_port import Account, OperationResult, AccountSearchCriteria
+from shared.lms.writer_port import Account, AccountSearchCriteria, OperationResult
 from tests.support.waiting import eventually
 from tests.unit.shared.lms.conformance.rig_moodle import FIELDS, KNOWN, Moodle, Seconds, furnished, moodle, settings
 

@@ -22,7 +22,7 @@ from shared.lms.products.moodle.learning import notes as moodle_notes
 from shared.lms.products.moodle.learning import ratings as moodle_ratings
 from shared.lms.products.moodle.learning.notes import Note
 from shared.lms.products.moodle.writer import MoodleRest
-from shared.lms.writer_port import OperationResult, Certification, Evidence
+from shared.lms.writer_port import Certification, Evidence, OperationResult
 from tests.unit.shared.lms.conformance.rig_moodle import FIELDS, KNOWN, Seconds, furnished, settings
 
 APPLIED = OperationResult("applied")

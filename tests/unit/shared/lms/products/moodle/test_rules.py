@@ -12,12 +12,19 @@ from hypothesis import strategies as st
 from sandbox.moodle.accounts import is_email
 from sandbox.moodle.errors import MoodleError
 from sandbox.moodle.lookups import compile_like
-from sandbox.moodle.params import CREATE, validate, build_tree
+from sandbox.moodle.params import CREATE, build_tree, validate
 from shared.lms.products.moodle.accounts import rules as moodle_rules
-from shared.lms.products.moodle.accounts.rows import to_candidate, diff_account, parse_users
-from shared.lms.products.moodle.accounts.rules import validate_account, normalise_account
+from shared.lms.products.moodle.accounts.rows import diff_account, parse_users, to_candidate
+from shared.lms.products.moodle.accounts.rules import normalise_account, validate_account
 from shared.lms.products.moodle.accounts.search import escape_wildcards
-from shared.lms.products.moodle.form import MAX_ACCOUNTS_PER_CALL, UserEntry, fits_in_form, batch_entries, batch_values, users_form
+from shared.lms.products.moodle.form import (
+    MAX_ACCOUNTS_PER_CALL,
+    UserEntry,
+    batch_entries,
+    batch_values,
+    fits_in_form,
+    users_form,
+)
 from shared.lms.web_services.client import FIXED_VARIABLE_COUNT
 from shared.lms.writer_port import Account, ProfileField
 
@@ -114,7 +121,9 @@ ODD = st.text(st.sampled_from("aZ0<> &'\t\0\ud800é@._-+%\\/李"), max_size=8)
 
 @given(st.tuples(ODD, ODD, ODD, ODD, ODD))
 def test_no_account_that_keeps_the_rules_is_refused_by_moodle_for_its_types(texts: tuple[str, ...]) -> None:
-    account = normalise_account(Account("999-1", texts[0], texts[1], texts[2], f"{texts[3]}@{texts[4]}.example", "PERM"))
+    account = normalise_account(
+        Account("999-1", texts[0], texts[1], texts[2], f"{texts[3]}@{texts[4]}.example", "PERM")
+    )
     values = {"firstname": account.first_name, "lastname": account.last_name, "email": account.email}
     form = build_tree(users_form([UserEntry({"username": account.username, **values})]))
     try:

@@ -15,19 +15,19 @@ from hypothesis import strategies as st
 from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.site import SandboxTotara
 from services.outbound.lms.drivers import create_drivers
-from shared.clock import LONDON, FixedClock
+from shared.common.clock import LONDON, FixedClock
+from shared.common.config_types.connections import Connection
 from shared.config import TrustConfig
 from shared.config.lms import LmsSettings, Routes
-from shared.config_types.connections import Connection
 from shared.errors import ConfigurationError, LmsUnavailableError
 from shared.lms.driver_state import DriverState
-from shared.lms.products.totara.completion_upload.rows import COLUMNS, select_rows, completion_row, render_csv
+from shared.lms.products.totara.completion_upload.rows import COLUMNS, completion_row, render_csv, select_rows
 from shared.lms.products.totara.completion_upload.state import UploadState
 from shared.lms.products.totara.completion_upload.writer import ACCEPTED, FILE_PATTERN, CompletionUpload
 from shared.lms.products.totara.drop_folder import DropFolder, LocalDropFolder, RemoteDropFolder
 from shared.lms.products.totara.settings import CompletionUploadSettings
-from shared.lms.writer_port import Account, OperationResult, Certification, Evidence
-from shared.transport.remote import make_remote
+from shared.lms.writer_port import Account, Certification, Evidence, OperationResult
+from shared.network.transport.remote import make_remote
 from tests.unit.shared.lms.memory_storage import Records, Shelf
 
 AMY, BOB = "999-1", "999-2"

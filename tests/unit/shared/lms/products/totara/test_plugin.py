@@ -9,11 +9,11 @@ from graphql import build_schema, parse, validate
 
 from sandbox.totara.schema import PLUGIN, SDL
 from sandbox.totara.site import SandboxTotara
-from shared.clock import LONDON, FixedClock
+from shared.common.clock import LONDON, FixedClock
 from shared.lms.account_settings import LinkSettings
 from shared.lms.products.totara.plugin_client import OPERATIONS, _build_document
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
-from shared.lms.writer_port import OperationResult, Certification, Evidence, AccountSearchCriteria
+from shared.lms.writer_port import AccountSearchCriteria, Certification, Evidence, OperationResult
 from tests.unit.shared.lms.conformance.rig_totara import new_graphql, new_plugin, new_site
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, rejected
 
@@ -114,7 +114,9 @@ async def test_with_the_plugin_people_are_found_without_reading_everybody(site: 
     site.put_field("zoe", "ninumber", "QQ 12 34 56 C")
     link = LinkSettings(by="ni_number", ni_number_field="ninumber", birth_date_field="dob")
     accounts = new_graphql(site, plugin=new_plugin(site), link=link)
-    (found,) = await accounts.find_candidates([AccountSearchCriteria("999-3", ni_number="QQ123456C", last_name="O'Placeholder")])
+    (found,) = await accounts.find_candidates(
+        [AccountSearchCriteria("999-3", ni_number="QQ123456C", last_name="O'Placeholder")]
+    )
     assert [one.idnumber for one in found] == ["999-1"]
     assert await accounts.ensure_account([ZOE, replace(TOM, last_name="Changed")]) == [APPLIED, APPLIED]
     assert site.users()[1]["lastname"] == "Changed"

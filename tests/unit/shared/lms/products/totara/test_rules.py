@@ -13,17 +13,17 @@ from shared.lms.products.totara.graphql.accounts import failure_result
 from shared.lms.products.totara.graphql.index import parse_field_value
 from shared.lms.products.totara.responses import format_selection, has_missing_fields, read_reply
 from shared.lms.products.totara.rules import (
-    validate_account,
-    validate_field,
     is_iso_date,
-    validate_item,
-    validate_job,
-    validate_text,
     normalise_account,
     normalise_item,
     normalise_job,
+    validate_account,
+    validate_field,
+    validate_item,
+    validate_job,
+    validate_text,
 )
-from shared.lms.writer_port import Account, OperationResult, HierarchyItem, JobAssignment, ProfileField
+from shared.lms.writer_port import Account, HierarchyItem, JobAssignment, OperationResult, ProfileField
 
 ZOE = Account("999-1", "zoe", "Zoë", "O'Placeholder", "zoe@trust.example", "PERM")
 JOB = JobAssignment("J1", "999-1", "Nurse")

@@ -15,7 +15,9 @@ async def test_users_are_walked_by_id_so_that_none_is_lost(site: SandboxTotara, 
         site.add_user(username=f"u{number}", idnumber=f"998-{number}", timemodified=1000)
     assert await driver.find_account("998-349")
     assert await driver.find_account("998-0")
-    found = await driver.find_candidates([AccountSearchCriteria("999-1", username=f"u{number}") for number in range(350)])
+    found = await driver.find_candidates(
+        [AccountSearchCriteria("999-1", username=f"u{number}") for number in range(350)]
+    )
     assert all(len(one) == 1 for one in found)
 
 

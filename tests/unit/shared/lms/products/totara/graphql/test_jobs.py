@@ -6,7 +6,7 @@ import pytest
 
 from sandbox.totara.site import SandboxTotara
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
-from shared.lms.writer_port import OperationResult, HierarchyItem, JobAssignment
+from shared.lms.writer_port import HierarchyItem, JobAssignment, OperationResult
 from tests.unit.shared.lms.conformance.rig_totara import seen_jobs
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, rejected
 

@@ -8,7 +8,7 @@ import pytest
 from shared.config.lms import LmsSettings
 from shared.lms.products.totara.hr_import.writer import HrImport
 from shared.lms.products.totara.settings import HrImportSettings
-from shared.lms.writer_port import Account, OperationResult, HierarchyItem, JobAssignment, DeferredResult
+from shared.lms.writer_port import Account, DeferredResult, HierarchyItem, JobAssignment, OperationResult
 from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite
 
 ZOE = Account("999-1", "zoe", "Zoë", "O'Placeholder", "zoe@trust.example", "PERM")

@@ -9,7 +9,7 @@ import pytest
 from services.outbound.lms.drivers import create_drivers
 from shared.config import TrustConfig
 from shared.lms.products.totara.hr_import.writer import HrImport
-from shared.lms.writer_port import Account, OperationResult, HierarchyItem, DeferredResult, ProfileField
+from shared.lms.writer_port import Account, DeferredResult, HierarchyItem, OperationResult, ProfileField
 from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite, seen
 from tests.unit.shared.lms.memory_storage import Records
 from tests.unit.shared.lms.products.totara.hr_import.conftest import (
@@ -33,7 +33,10 @@ async def test_accounts_are_accepted_and_the_log_tells_later_that_they_are_there
     assert await driver.ensure_account([ZOE, TOM]) == [ACCEPTED, ACCEPTED]
     assert await heard(driver) == []
     place.run()
-    assert await heard(driver) == [DeferredResult("account", "999-1", APPLIED), DeferredResult("account", "999-2", APPLIED)]
+    assert await heard(driver) == [
+        DeferredResult("account", "999-1", APPLIED),
+        DeferredResult("account", "999-2", APPLIED),
+    ]
     assert await heard(driver) == []
     held = seen(place.site, "999-2")
     assert held is not None

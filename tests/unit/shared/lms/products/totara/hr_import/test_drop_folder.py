@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from shared.config_types.connections import Connection
+from shared.common.config_types.connections import Connection
 from shared.errors import (
     LmsBusyError,
     LmsMisconfiguredError,
@@ -18,8 +18,8 @@ from shared.errors import (
 from shared.lms.products.totara.drop_folder import DropFolder, LocalDropFolder, RemoteDropFolder, create_drop_folder
 from shared.lms.products.totara.hr_import.state import ImportState
 from shared.lms.products.totara.hr_import.writer import HrImport
-from shared.transport.folder import FolderRemote
-from shared.transport.port import Session
+from shared.network.transport.folder import FolderRemote
+from shared.network.transport.port import Session
 from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite
 from tests.unit.shared.lms.products.totara.hr_import.conftest import ACCEPTED, APPLIED, TOM, ZOE, rejected, told
 

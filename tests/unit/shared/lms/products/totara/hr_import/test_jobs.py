@@ -9,7 +9,7 @@ from shared.errors import (
     LmsBusyError,
 )
 from shared.lms.products.totara.hr_import.writer import HrImport
-from shared.lms.writer_port import OperationResult, HierarchyItem
+from shared.lms.writer_port import HierarchyItem, OperationResult
 from tests.unit.shared.lms.conformance.rig_totara import ImportSite, seen_jobs
 from tests.unit.shared.lms.products.totara.hr_import.conftest import (
     ACCEPTED,

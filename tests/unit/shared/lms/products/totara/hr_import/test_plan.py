@@ -8,12 +8,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from shared.errors import LmsMisconfiguredError
-from shared.lms.products.totara.hr_import.log import row_results, read_log, finished_runs
+from shared.lms.products.totara.hr_import.log import finished_runs, read_log, row_results
 from shared.lms.products.totara.hr_import.plan import plan_emails, plan_items, plan_jobs
-from shared.lms.products.totara.hr_import.rows import is_encodable, user_columns, render_csv
+from shared.lms.products.totara.hr_import.rows import is_encodable, render_csv, user_columns
 from shared.lms.products.totara.hr_import.state import ImportState, SentRow
 from shared.lms.products.totara.settings import HrImportSettings
-from shared.lms.writer_port import Account, OperationResult, HierarchyItem, JobAssignment
+from shared.lms.writer_port import Account, HierarchyItem, JobAssignment, OperationResult
 
 NAMES = [f"K{number}" for number in range(7)]
 LINKS = st.dictionaries(st.sampled_from(NAMES), st.sampled_from([*NAMES, ""]), min_size=1)

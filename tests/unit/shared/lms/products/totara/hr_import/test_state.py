@@ -9,7 +9,7 @@ import pytest
 from shared.errors import ConfigurationError
 from shared.lms.products.totara.hr_import import state as memory
 from shared.lms.products.totara.hr_import.writer import HrImport
-from shared.lms.writer_port import ProfileField, AccountSearchCriteria
+from shared.lms.writer_port import AccountSearchCriteria, ProfileField
 from tests.unit.shared.lms.conformance.rig_totara import ImportSite
 from tests.unit.shared.lms.products.totara.hr_import.conftest import (
     ACCEPTED,

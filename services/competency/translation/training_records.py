@@ -1,0 +1,96 @@
+"""Training records as stored in facts: ESR elements, LMS completions and LMS report rows. No I/O."""
+
+from datetime import date, datetime
+from typing import Literal
+
+import msgspec
+
+from shared.common.clock import LONDON
+
+ReportStatus = Literal["assigned", "certified", "window-open", "expired", "history", "gone"]
+"""A certification's status in the LMS report. ``gone`` means the report no longer has the row."""
+
+
+class Element(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """A competency element (ESR ``CM`` record): an achievement of a person, or a requirement of a position."""
+
+    competency_element_id: str
+    competency_type: str
+    competency_name: str
+    person_id: str = ""
+    competency_status: str = ""
+    competence_id: str = ""
+    date_from: date | None = None
+    date_to: date | None = None
+    last_update: str = ""
+
+    @property
+    def achieved(self) -> bool:
+        """Whether this element is a person's achievement."""
+        return self.competency_type == "PERSONAL" and self.competency_status in ("ACHIEVED", "")
+
+
+class Completion(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """A completion in the LMS."""
+
+    reference: str
+    user_idnumber: str
+    certification_idnumber: str
+    completed_at: datetime
+    expires_on: date | None = None
+    course_idnumber: str = ""
+    method: str = ""
+    withdrawn: Literal["yes", ""] = ""
+    """Whether the LMS has withdrawn the completion. It then counts nowhere, and ESR is asked to remove it."""
+
+    @property
+    def local_time(self) -> datetime:
+        """The completion time in UK local time. A naive timestamp is already local."""
+        timestamp = self.completed_at
+        return timestamp if timestamp.tzinfo is None else timestamp.astimezone(LONDON)
+
+    @property
+    def day(self) -> date:
+        """The UK completion date. Raises OverflowError if it is out of range; see ``has_day``."""
+        return self.local_time.date()
+
+    @property
+    def has_day(self) -> bool:
+        """Whether the UK date is in range. It may not be for the first hours of year 1."""
+        try:
+            return self.day >= date.min
+        except OverflowError:
+            return False
+
+    @property
+    def key(self) -> str:
+        """The completion's identity, whatever its source: person, certification and timestamp."""
+        return f"{self.user_idnumber}|{self.certification_idnumber}|{self.completed_at.isoformat()}"
+
+
+class ReportRow(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """A row of the LMS certification report: a person's status and their current completion."""
+
+    user_idnumber: str
+    certification_idnumber: str
+    status: ReportStatus = "certified"
+    completed_at: datetime | None = None
+    expires_on: date | None = None
+    window_opens_on: date | None = None
+    course_idnumber: str = ""
+    method: str = ""
+
+    @property
+    def completion(self) -> Completion | None:
+        """The completion in this row, if any."""
+        if self.completed_at is None:
+            return None
+        return Completion(
+            reference="",
+            user_idnumber=self.user_idnumber,
+            certification_idnumber=self.certification_idnumber,
+            completed_at=self.completed_at,
+            expires_on=self.expires_on,
+            course_idnumber=self.course_idnumber,
+            method=self.method,
+        )

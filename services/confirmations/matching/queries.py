@@ -1,0 +1,174 @@
+"""Queries used in matching. Callers must hold the locks of the completion files concerned."""
+
+# ruff: noqa: S608 - statements are made of constants
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any, Final
+
+from sqlalchemy import Row, and_, bindparam, select, text, tuple_, update
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.confirmations.domain import (
+    CfdFields,
+    FileConfirmation,
+    ItemOutcome,
+    RecordConfirmation,
+    SentItem,
+    parse_outcome,
+)
+from services.confirmations.locks import FileKey
+from services.confirmations.matching import anomalies
+from services.confirmations.matching.anomalies import ReferenceKey
+from services.confirmations.schema import ITEMS
+from shared.facts import Version
+
+
+def row_to_item(row: Row[Any]) -> SentItem:
+    """Convert a row to an item."""
+    outcome = ItemOutcome(row.state, row.code, row.warning, row.esr_record_id)
+    version = Version(row.answer_file, row.answer_no, row.answer_line)
+    return SentItem(row.position, row.change, outcome, version, row.own, row.person_id)
+
+
+def row_to_header(row: Row[Any]) -> FileConfirmation:
+    """Convert a row to a file confirmation."""
+    return FileConfirmation(
+        Version(row.file, row.file_no, row.line),
+        row.status,
+        row.code,
+        (row.success, row.warned, row.failed),
+        (row.seen_success, row.seen_warned, row.seen_failed),
+        row.complete,
+    )
+
+
+def _row_to_confirmation(row: Row[Any]) -> RecordConfirmation:
+    fields = CfdFields(
+        echoed_reference=row.reference, load_status=row.status, message_type=row.kind, message_code=row.code,
+        esr_record_id=row.esr_record_id,
+    )  # fmt: skip
+    version = Version(row.file, row.file_no, row.line)
+    return RecordConfirmation(version, parse_outcome(fields), row.position, row.record_type, row.person_id, row.void)
+
+
+async def load_references(
+    connection: AsyncConnection, pairs: Collection[ReferenceKey]
+) -> tuple[dict[ReferenceKey, list[Row[Any]]], dict[ReferenceKey, list[RecordConfirmation]]]:
+    """Return the items (locked) and the confirmations for each reference in a file."""
+    columns = _reference_columns(pairs)
+    items: dict[ReferenceKey, list[Row[Any]]] = defaultdict(list)
+    answers: dict[ReferenceKey, list[RecordConfirmation]] = defaultdict(list)
+    for row in await connection.execute(_ITEMS, columns):
+        items[row.vpd, row.sent_file, row.reference].append(row)
+    for row in await connection.execute(_ANSWERS, columns):
+        answers[row.vpd, row.sent_file, row.reference].append(_row_to_confirmation(row))
+    return items, answers
+
+
+async def load_headers(connection: AsyncConnection, files: Iterable[FileKey]) -> list[Row[Any]]:
+    """Return every file confirmation for these completion files."""
+    return list(await connection.execute(_HEADERS, _file_columns(files)))
+
+
+async def files_with_confirmed_records(connection: AsyncConnection, files: Iterable[FileKey]) -> set[FileKey]:
+    """Return the completion files with at least one individually confirmed record."""
+    return {(row.vpd, row.sent_file) for row in await connection.execute(_CONFIRMED, _file_columns(files))}
+
+
+async def list_unconfirmed_items(
+    connection: AsyncConnection, file: FileKey, settled_by: Version, after: int, limit: int
+) -> list[Row[Any]]:
+    """Return a file's items that have no confirmation of their own and were not resolved by ``settled_by``."""
+    query = (
+        select(ITEMS.c.position, ITEMS.c.reference)
+        .where(
+            ITEMS.c.vpd == file[0],
+            ITEMS.c.sent_file == file[1],
+            ITEMS.c.position > after,
+            ~ITEMS.c.own,
+            tuple_(ITEMS.c.answer_file, ITEMS.c.answer_line) != (settled_by.file, settled_by.line),
+        )
+        .order_by(ITEMS.c.position)
+    )
+    return list(await connection.execute(query.limit(limit)))
+
+
+async def save_items(connection: AsyncConnection, rows: Sequence[dict[str, Any]]) -> None:
+    """Store the items' outcomes."""
+    if rows:
+        keys = ("vpd", "sent_file", "position")
+        statement = (
+            update(ITEMS)
+            .where(and_(*(ITEMS.c[name] == bindparam(f"of_{name}") for name in keys)))
+            .values({name: bindparam(f"to_{name}") for name in rows[0] if name not in keys})
+        )
+        params = [{f"{'of' if name in keys else 'to'}_{name}": value for name, value in row.items()} for row in rows]
+        await connection.execute(statement, params)
+
+
+async def add_counts(connection: AsyncConnection, counts: Mapping[FileKey, Counter[str]]) -> None:
+    """Add to the counts of completion files."""
+    if counts:
+        files = sorted(counts)
+        columns = {
+            "confirmed": [counts[file]["confirmed"] for file in files],
+            "refused": [counts[file]["rejected"] for file in files],
+        }
+        await connection.execute(_COUNT, _file_columns(files) | columns)
+
+
+async def mark_matched(connection: AsyncConnection, pairs: Collection[ReferenceKey]) -> None:
+    """Mark the confirmations of these references as matched."""
+    if pairs:
+        rows = list(await connection.execute(_MARK_MATCHED, _reference_columns(pairs)))
+        await anomalies.resolve_anomalies(
+            connection, [(row.vpd, row.file, row.line) for row in rows if row.told], anomalies.UNMATCHED_CODES
+        )
+
+
+def _reference_columns(pairs: Collection[ReferenceKey]) -> dict[str, list[str]]:
+    ordered = sorted(pairs)
+    return {name: [pair[index] for pair in ordered] for index, name in enumerate(("vpd", "file", "reference"))}
+
+
+def _file_columns(files: Iterable[FileKey]) -> dict[str, Any]:
+    ordered = sorted(set(files))
+    return {"vpd": [vpd for vpd, _ in ordered], "file": [file for _, file in ordered]}
+
+
+_OF_PAIRS: Final = (
+    "JOIN unnest(CAST(:vpd AS text[]), CAST(:file AS text[]), CAST(:reference AS text[])) "
+    "AS t(vpd, sent_file, reference) USING (vpd, sent_file, reference)"
+)
+_OF_FILES: Final = (
+    "JOIN unnest(CAST(:vpd AS text[]), CAST(:file AS text[])) AS t(vpd, sent_file) USING (vpd, sent_file)"
+)
+_ITEMS: Final = text(
+    f"SELECT i.* FROM confirmations.items i {_OF_PAIRS} ORDER BY i.vpd, i.sent_file, i.position FOR UPDATE OF i"
+)
+
+_ANSWERS: Final = text(f"SELECT a.* FROM confirmations.answers a {_OF_PAIRS} ORDER BY a.vpd, a.file, a.line")
+
+_HEADERS: Final = text(
+    "SELECT h.*, c.complete FROM confirmations.file_answers h "
+    f"{_OF_FILES} JOIN confirmations.cmc_files c ON (c.vpd, c.file) = (h.vpd, h.file) ORDER BY h.vpd, h.file, h.line"
+)
+
+_CONFIRMED: Final = text(
+    "SELECT t.vpd, t.sent_file FROM unnest(CAST(:vpd AS text[]), CAST(:file AS text[])) AS t(vpd, sent_file) "
+    "WHERE EXISTS (SELECT FROM confirmations.items i WHERE (i.vpd, i.sent_file) = (t.vpd, t.sent_file) "
+    "AND i.own AND i.state = 'confirmed')"
+)
+
+_COUNT: Final = text(
+    "UPDATE confirmations.sent_files f SET confirmed = f.confirmed + t.confirmed, refused = f.refused + t.refused "
+    "FROM unnest(CAST(:vpd AS text[]), CAST(:file AS text[]), CAST(:confirmed AS int[]), CAST(:refused AS int[])) "
+    "AS t(vpd, sent_file, confirmed, refused) WHERE (f.vpd, f.sent_file) = (t.vpd, t.sent_file)"
+)
+
+_MARK_MATCHED: Final = text(
+    "UPDATE confirmations.answers a SET fits = true FROM unnest(CAST(:vpd AS text[]), CAST(:file AS text[]), "
+    "CAST(:reference AS text[])) AS t(vpd, sent_file, reference) WHERE (a.vpd, a.sent_file, a.reference) = "
+    "(t.vpd, t.sent_file, t.reference) AND NOT a.fits RETURNING a.vpd, a.file, a.line, a.told"
+)

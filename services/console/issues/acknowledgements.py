@@ -1,0 +1,144 @@
+"""Acknowledgements: an operator accepts an issue as it is, and it needs no attention until it gets worse.
+
+An acknowledgement covers the things that were there when it was given. It shrinks with the issue, and ends when the
+issue ends or gains something new.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass
+from datetime import UTC, datetime
+from typing import Any
+
+from sqlalchemy import ColumnElement, delete, insert, select, update
+from sqlalchemy.dialects import postgresql
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.console.schema import ACKNOWLEDGEMENTS, AUDIT_EVENTS
+from shared.common.metrics.snapshot import ACKNOWLEDGED, GaugeReading
+from shared.config import TrustConfig
+from shared.contracts.issues import Issue, IssueCause, IssueKind, merge_issues
+from shared.errors import DecisionError
+
+
+@dataclass(frozen=True, slots=True)
+class Acknowledgement:
+    """An operator's acknowledgement of one kind of issue, with one code, in one trust."""
+
+    vpd: str
+    what: IssueKind
+    code: str
+    number: int
+    latest: datetime | None
+    who: str
+    why: str
+    at: datetime
+
+    def covers(self, issue: Issue) -> bool:
+        """Whether the issue has gained nothing since."""
+        is_newer = issue.latest is not None and self.latest is not None and issue.latest > self.latest
+        return issue.number <= self.number and not is_newer
+
+    def as_json(self) -> dict[str, Any]:
+        """Return it as APIs and reports show it."""
+        description = Issue(self.vpd, self.what, self.number, self.code).as_json
+        return description | {"who": self.who, "why": self.why, "at": self.at.isoformat()}
+
+
+async def load_all(connection: AsyncConnection) -> dict[IssueCause, Acknowledgement]:
+    """Return the acknowledgements that the connection's role may see."""
+    rows = await connection.execute(select(ACKNOWLEDGEMENTS).where(ACKNOWLEDGEMENTS.c.what.in_(list(IssueKind))))
+    stored = [Acknowledgement(**{**row, "what": IssueKind(row["what"])}) for row in rows.mappings()]
+    return {(item.vpd, item.what, item.code): item for item in stored}
+
+
+def split_acknowledged(
+    issues: Iterable[Issue], stored: Mapping[IssueCause, Acknowledgement]
+) -> tuple[list[Issue], list[Acknowledgement]]:
+    """Return the issues that need attention, and the acknowledgements that cover the others."""
+    open_, covering = [], []
+    for issue in merge_issues(issues):
+        acknowledgement = stored.get(issue.cause)
+        if acknowledgement and acknowledgement.covers(issue):
+            covering.append(acknowledgement)
+        else:
+            open_.append(issue)
+    return open_, covering
+
+
+async def follow_issues(connection: AsyncConnection, issues: Iterable[Issue], *, complete: bool) -> set[IssueCause]:
+    """Shrink and end acknowledgements by the issues of all trusts; return the causes that stay covered.
+
+    ``complete``: every service has reported, so an issue that is missing or smaller really is.
+    """
+    current = {issue.cause: issue for issue in merge_issues(issues)}
+    covered = set()
+    for cause, acknowledgement in (await load_all(connection)).items():
+        issue = current.get(cause)
+        # By its time too: an operator may be renewing it just now.
+        same = _is_cause(cause) & (ACKNOWLEDGEMENTS.c.at == acknowledgement.at)
+        if complete if issue is None else not acknowledgement.covers(issue):
+            await connection.execute(delete(ACKNOWLEDGEMENTS).where(same))
+            continue
+        covered.add(cause)
+        if issue and complete and issue.number < acknowledgement.number:
+            await connection.execute(update(ACKNOWLEDGEMENTS).where(same).values(number=issue.number))
+    return covered
+
+
+async def acknowledge(
+    connection: AsyncConnection,
+    issues: Sequence[Issue],
+    what: IssueKind,
+    code: str | None,
+    who: str,
+    why: str,
+    now: datetime,
+) -> list[Acknowledgement]:
+    """Acknowledge the issues of a kind among one trust's ``issues``; ``code`` None: whatever their code.
+
+    Raises DecisionError if there is none, or no reason is given.
+    """
+    chosen = [issue for issue in issues if issue.what is what and code in (None, issue.code)]
+    if not chosen:
+        listed = ", ".join(dict.fromkeys(f"{issue.what} {issue.code}".strip() for issue in issues))
+        raise DecisionError(f"no such issue needs attention in this trust; those that do: {listed or 'none'}")
+    created = [Acknowledgement(m.vpd, what, m.code, m.number, m.latest, who, why, now) for m in chosen]
+    for acknowledgement in created:
+        await _audit(connection, acknowledgement, "acknowledge", who, why)
+        row = asdict(acknowledgement)
+        upsert = postgresql.insert(ACKNOWLEDGEMENTS).values(row)
+        await connection.execute(upsert.on_conflict_do_update(ACKNOWLEDGEMENTS.primary_key, set_=row))
+    return created
+
+
+async def withdraw(
+    connection: AsyncConnection, vpd: str, what: IssueKind, code: str | None, who: str, why: str
+) -> list[Acknowledgement]:
+    """End acknowledgements, so that their issues need attention again. Raises DecisionError if there is none."""
+    stored = (await load_all(connection)).values()
+    chosen = [item for item in stored if (item.vpd, item.what) == (vpd, what) and code in (None, item.code)]
+    if not chosen:
+        raise DecisionError("no such issue is acknowledged in this trust")
+    for acknowledgement in chosen:
+        await _audit(connection, acknowledgement, "undo acknowledgement", who, why)
+        await connection.execute(delete(ACKNOWLEDGEMENTS).where(_is_cause((vpd, what, acknowledgement.code))))
+    return chosen
+
+
+async def read_metrics(connection: AsyncConnection, _: Sequence[TrustConfig], __: datetime) -> GaugeReading:
+    """Return the gauge by which alert rules leave acknowledged issues out."""
+    stored = (await load_all(connection)).values()
+    return {ACKNOWLEDGED: {(item.vpd, item.what.value, item.code): item.number for item in stored}}
+
+
+def _is_cause(cause: IssueCause) -> ColumnElement[bool]:
+    vpd, what, code = cause
+    return (ACKNOWLEDGEMENTS.c.vpd == vpd) & (ACKNOWLEDGEMENTS.c.what == what) & (ACKNOWLEDGEMENTS.c.code == code)
+
+
+async def _audit(connection: AsyncConnection, item: Acknowledgement, action: str, who: str, why: str) -> None:
+    if not why.strip():
+        raise DecisionError("a reason is needed")
+    subject = " ".join(filter(None, (item.what, item.code, f"({item.number})")))
+    entry = {"vpd": item.vpd, "at": datetime.now(UTC), "who": who, "deed": action, "subject": subject, "why": why}
+    await connection.execute(insert(AUDIT_EVENTS).values(entry | {"column": ""}))

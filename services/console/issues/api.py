@@ -1,0 +1,70 @@
+"""API of ``console``: what needs attention, as all services report it, and its acknowledgement."""
+
+from typing import Any
+
+from fastapi import APIRouter, Depends, HTTPException
+
+from services.console.api import reject_nul_characters
+from services.console.issues import acknowledgements
+from services.console.issues.collection import AttentionReport, collect_issues
+from shared.contracts import console as contract
+from shared.network.service_client import ServiceClient
+from shared.platform.service.component import Context, IssueReader
+from shared.platform.service.routing import Vpd, handle
+
+
+def make_attention_router(context: Context, client: ServiceClient, own: IssueReader) -> APIRouter:
+    """Return the routes. ``own`` returns the console's own issues."""
+    router = APIRouter(tags=["attention"], dependencies=[Depends(reject_nul_characters)])
+
+    async def collect(vpd: str) -> AttentionReport:
+        """A trust that was removed is no longer served, and still has an issue."""
+        trust, now = context.config.trust(vpd), context.work.clock.now()
+        async with context.reader.trust(vpd) as connection:
+            report = await collect_issues(client, own, connection, [trust] if trust else [], now)
+        if trust is None and not (report.of(vpd) or report.acknowledged_in(vpd)):
+            raise HTTPException(404, "this bridge does not serve that trust")
+        return report
+
+    def describe(report: AttentionReport, vpd: str) -> dict[str, Any]:
+        trust, now = context.config.trust(vpd), context.work.clock.now()
+        return {
+            "name": trust.name if trust else "",
+            "needs_somebody": [issue.as_json for issue in report.of(vpd) if not issue.is_transient(now)],
+            "acknowledged": [item.as_json() for item in report.acknowledged_in(vpd)],
+            "unread": list(report.unread),
+        }
+
+    @handle(router, contract.GET_ALL_ATTENTION)
+    async def list_for_all_trusts() -> dict[str, dict[str, Any]]:
+        """List the issues by VPD, including trusts that are not served. Issues of no trust are under the empty key."""
+        async with context.work.reading() as connection:
+            report = await collect_issues(client, own, connection, context.config.trusts, context.work.clock.now())
+        vpds = {trust.vpd for trust in context.config.trusts} | {issue.vpd for issue in report.matters}
+        return {vpd: describe(report, vpd) for vpd in sorted(vpds)}
+
+    @handle(router, contract.GET_ATTENTION)
+    async def list_for_trust(vpd: Vpd) -> dict[str, Any]:
+        """What needs attention, the worst first; ``unread`` names services that did not respond."""
+        return describe(await collect(vpd), vpd)
+
+    @handle(router, contract.ACKNOWLEDGE_ISSUE)
+    async def acknowledge(vpd: Vpd, decision: contract.IssueDecision) -> dict[str, Any]:
+        """Accept an issue as it is. It needs attention again as soon as it gets worse."""
+        issues, now = (await collect(vpd)).of(vpd), context.work.clock.now()
+        async with context.work.engine.begin() as connection:
+            created = await acknowledgements.acknowledge(
+                connection, issues, decision.what, decision.code, decision.who, decision.why, now
+            )
+        return {"acknowledged": [item.as_json() for item in created]}
+
+    @handle(router, contract.UNACKNOWLEDGE_ISSUE)
+    async def unacknowledge(vpd: Vpd, decision: contract.IssueDecision) -> dict[str, Any]:
+        """Undo an acknowledgement."""
+        async with context.work.engine.begin() as connection:
+            ended = await acknowledgements.withdraw(
+                connection, vpd, decision.what, decision.code, decision.who, decision.why
+            )
+        return {"unacknowledged": [item.as_json() for item in ended]}
+
+    return router

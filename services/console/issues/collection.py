@@ -1,0 +1,123 @@
+"""Collects the issues of all services into one list, for pages and notifications."""
+
+import asyncio
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Final
+
+from sqlalchemy import func, select
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.console.issues.acknowledgements import Acknowledgement, load_all, split_acknowledged
+from services.console.peers import SERVICES
+from services.console.schema import ISSUES
+from shared.config import TrustConfig
+from shared.contracts import common
+from shared.contracts.issues import URGENT_KINDS, Issue, IssueKind
+from shared.network.service_client import ServiceClient, ServiceError
+from shared.platform.service.component import IssueReader
+
+PAGES: Final[Mapping[IssueKind, str]] = {
+    IssueKind.FILE_LATE: "files",
+    IssueKind.FEED_SILENT: "files",
+    IssueKind.FILE_HELD: "files",
+    IssueKind.FILE_QUARANTINED: "files",
+    IssueKind.FILE_STUCK: "files",
+    IssueKind.FILE_LOST: "files",
+    IssueKind.LMS_WAITS: "lms",
+    IssueKind.ACCOUNTS_MISSING: "lms",
+    IssueKind.SUSPENSIONS: "guards",
+    IssueKind.MATCHES: "matches",
+    IssueKind.COMPLETIONS: "completions/cases",
+    IssueKind.ANSWERS_OVERDUE: "completions",
+    IssueKind.ANSWERS_ODD: "completions/unmatched",
+    IssueKind.DEAD_LETTERS: "dead-letters",
+    IssueKind.REPLAYS: "dead-letter-runs",
+    IssueKind.DUPLICATES: "duplicates",
+    IssueKind.SETTINGS: "settings",
+    IssueKind.NOTIFICATIONS_FAILING: "settings",
+    IssueKind.FULL_FILE_NEEDED: "full-file",
+    IssueKind.COMPLETIONS_PARKED: "files",
+    IssueKind.MISSING_IN_ESR: "completions",
+    IssueKind.JOBS_REFUSED: "lms",
+    IssueKind.ACCOUNTS_REFUSED: "lms",
+    IssueKind.LEARNING_REFUSED: "lms",
+    IssueKind.MISSING_IN_LMS: "lms",
+    IssueKind.NOTHING_MAPPED: "mappings",
+    IssueKind.MAPPING_DRAFT: "mappings",
+}
+"""The trust's page for each kind of issue. Other kinds are shown on its first page."""
+
+_CAUSE: Final = (ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code)
+_SINCE: Final = select(*_CAUSE, func.min(ISSUES.c.found_at).label("since")).group_by(*_CAUSE)
+"""When each issue that was present at the last check was first seen."""
+
+
+@dataclass(frozen=True, slots=True)
+class AttentionReport:
+    """The issues that need attention now."""
+
+    matters: Sequence[Issue] = ()
+    unread: Sequence[str] = ()
+    """Services that did not respond, so their issues are unknown."""
+    acknowledged: Sequence[Acknowledgement] = ()
+    """These cover further issues, which are not among ``matters``."""
+
+    def acknowledged_in(self, vpd: str) -> list[Acknowledgement]:
+        """Return the acknowledgements of one trust."""
+        return [item for item in self.acknowledged if item.vpd == vpd]
+
+    def of(self, vpd: str) -> list[Issue]:
+        """Return one trust's issues, the most urgent first."""
+        return sorted((issue for issue in self.matters if issue.vpd == vpd), key=rank_issue)
+
+
+def rank_issue(issue: Issue) -> tuple[int, int]:
+    """Return an issue's sort key, which puts urgent kinds first."""
+    kinds = list(IssueKind)
+    return (
+        URGENT_KINDS.index(issue.what) if issue.what in URGENT_KINDS else len(URGENT_KINDS),
+        kinds.index(issue.what),
+    )
+
+
+async def collect_issues(
+    client: ServiceClient,
+    own: IssueReader,
+    connection: AsyncConnection,
+    trusts: Sequence[TrustConfig],
+    now: datetime,
+) -> AttentionReport:
+    """Collect these trusts' issues from every service, and the console's own from ``own``."""
+    vpd = trusts[0].vpd if len(trusts) == 1 else ""
+    by_service = await fetch_service_issues(client, vpd) if trusts else {}
+    served = {trust.vpd for trust in trusts}
+    issues = [issue for reported in by_service.values() for issue in reported or () if issue.vpd in served]
+    own_issues = [issue for issue in await own(connection, trusts, now) if issue.number]
+    first_seen = {(row.vpd, row.what, row.code): row.since for row in await connection.execute(_SINCE)}
+    current = [
+        issue if issue.since else replace(issue, since=first_seen.get((issue.vpd, issue.what.value, issue.code)))
+        for issue in (*issues, *own_issues)
+    ]
+    open_, acknowledged = split_acknowledged(current, await load_all(connection))
+    return AttentionReport(
+        open_, [service for service, reported in by_service.items() if reported is None], acknowledged
+    )
+
+
+async def fetch_service_issues(client: ServiceClient, vpd: str = "") -> dict[str, list[Issue] | None]:
+    """Return each service's issues for one trust or all; None for a service that does not respond."""
+    results = await asyncio.gather(*(_fetch_issues(client, service, vpd) for service in SERVICES))
+    return dict(zip(SERVICES, results, strict=True))
+
+
+async def _fetch_issues(client: ServiceClient, service: str, vpd: str) -> list[Issue] | None:
+    operation = common.LIST_ISSUES.at(vpd) if vpd else common.LIST_ALL_ISSUES
+    try:
+        return [
+            Issue(issue.vpd, IssueKind(issue.what), issue.number, issue.code, issue.since, issue.latest)
+            for issue in await client.call(operation.on(service))
+        ]
+    except (ServiceError, ValueError):  # or, during an upgrade, a kind that this release does not know
+        return None

@@ -1,0 +1,96 @@
+"""The last nights of each trust: what ``ingest`` has stored of their files, and the issues that were seen in them."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+from datetime import date, datetime, timedelta
+from typing import Final, Literal
+
+from sqlalchemy import delete, func, select
+from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.console.schema import NIGHT_ISSUES
+from shared.common.clock import LONDON
+from shared.contracts import ingest
+from shared.contracts.issues import URGENT_KINDS, Issue, IssueKind, merge_issues
+from shared.db.conditions import one_of
+from shared.network.service_client import ServiceClient, ServiceError
+
+NIGHTS_SHOWN: Final = 14
+"""Nights that pages show."""
+
+RETENTION: Final = timedelta(days=60)
+
+NOON: Final = timedelta(hours=12)
+"""Nights end at noon: what is seen later belongs to the next one."""
+
+FeedDays = Sequence[ingest.FeedDay]
+"""The response of ``ingest``'s route ``feed-days``."""
+
+
+@dataclass(slots=True)
+class Night:
+    """One night of a trust."""
+
+    day: date
+    """The day on which it ended."""
+    applied: bool | None = None
+    """Whether ESR's file of that day was applied in time; None if ``ingest`` is unavailable."""
+    matters: list[Issue] = field(default_factory=list)
+
+    @property
+    def state(self) -> Literal["act", "see", "good", "idle", "unknown"]:
+        """An urgent issue, another issue, a file applied without issues, no file and no issue, or unknown."""
+        if self.matters:
+            return "act" if any(issue.what in URGENT_KINDS for issue in self.matters) else "see"
+        return "unknown" if self.applied is None else "good" if self.applied else "idle"
+
+
+def night_of(now: datetime) -> date:
+    """Return the day on which the night ends that a time belongs to."""
+    return (now.astimezone(LONDON).replace(tzinfo=None) + NOON).date()
+
+
+async def record_night_issues(connection: AsyncConnection, issues: Iterable[Issue], now: datetime) -> None:
+    """Record the current issues under this night, each with its highest number."""
+    rows = [
+        {"vpd": issue.vpd, "day": night_of(now), "what": issue.what, "code": issue.code, "number": issue.number}
+        for issue in merge_issues(issues)
+        if not issue.is_transient(now)
+    ]
+    if rows:
+        upsert = insert(NIGHT_ISSUES)
+        highest = {"number": func.greatest(NIGHT_ISSUES.c.number, upsert.excluded.number)}
+        await connection.execute(upsert.on_conflict_do_update(NIGHT_ISSUES.primary_key, set_=highest), rows)
+    await connection.execute(delete(NIGHT_ISSUES).where(NIGHT_ISSUES.c.day < night_of(now) - RETENTION))
+
+
+async def fetch_feed_days(client: ServiceClient, vpds: Sequence[str]) -> FeedDays | None:
+    """Ask ``ingest`` about the files of the nights that are shown; None if it is unavailable."""
+    operation = ingest.LIST_FEED_DAYS.at(vpds[0]) if len(vpds) == 1 else ingest.LIST_ALL_FEED_DAYS
+    try:
+        return await client.call(operation, days=NIGHTS_SHOWN)
+    except ServiceError:
+        return None
+
+
+async def list_nights(
+    connection: AsyncConnection, vpds: Sequence[str], feed_days: FeedDays | None, now: datetime
+) -> dict[str, list[Night]]:
+    """Return the last nights of each trust, the newest first."""
+    days = [night_of(now) - timedelta(days=back) for back in range(NIGHTS_SHOWN)]
+    grid = {(vpd, day): Night(day, None if feed_days is None else False) for vpd in vpds for day in days}
+    query = select(NIGHT_ISSUES).where(
+        one_of(NIGHT_ISSUES.c.vpd, vpds),
+        NIGHT_ISSUES.c.day.between(days[-1], days[0]),
+        NIGHT_ISSUES.c.what.in_(list(IssueKind)),  # a later release may have stored further kinds
+    )
+    for row in await connection.execute(query):
+        grid[row.vpd, row.day].matters.append(Issue(row.vpd, IssueKind(row.what), row.number, row.code))
+    for feed_day in feed_days or ():
+        if night := grid.get((feed_day.vpd, feed_day.day)):
+            night.applied = feed_day.applied
+            seen = {issue.what for issue in night.matters}
+            derived = {IssueKind(what): number for what, number in feed_day.issues.items() if what not in seen}
+            night.matters += [Issue(feed_day.vpd, what, number) for what, number in derived.items()]
+    return {vpd: [grid[vpd, day] for day in days] for vpd in vpds}

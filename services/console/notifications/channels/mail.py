@@ -1,0 +1,135 @@
+"""Sends e-mail, with a result for each recipient."""
+
+import asyncio
+import re
+import smtplib
+from collections.abc import Sequence
+from contextlib import closing, suppress
+from datetime import UTC, datetime
+from email.message import EmailMessage
+from email.policy import SMTP
+from functools import partial
+from typing import Final
+
+from services.console.notifications.channels.failures import REFUSED, TIMEOUT_SECONDS, DeliveryError, DeliveryFailure
+from services.console.notifications.channels.oauth import AccessTokenCache
+from services.console.notifications.channels.threads import run_in_own_thread
+from services.console.notifications.messages import NotificationText
+from shared.config.notifications import MailServer
+from shared.errors import ConfigurationError
+from shared.formats.parsing.secrets import read_secret
+from shared.network.tls import get_shared_ssl_context
+
+MAX_CONNECTIONS: Final = 3
+"""Microsoft 365 allows no more for one mailbox."""
+
+Results = dict[str, DeliveryFailure | None]
+"""By e-mail address; None means delivered."""
+
+_PLAIN_ADDRESS: Final = re.compile(r"[\w.+'-]+@[\w.-]+", re.ASCII)
+
+
+class _LoginError(DeliveryError):
+    """The server did not accept the password or the token."""
+
+
+class Mailer:
+    """The client of the one mail server that all trusts share."""
+
+    def __init__(self, server: MailServer) -> None:
+        self._server = server
+        self._tokens = AccessTokenCache(server.oauth) if server.oauth else None
+        self._connections = asyncio.Semaphore(MAX_CONNECTIONS)
+
+    async def send(
+        self, everyone: Sequence[str], recipients: Sequence[str], message_id: str, text: NotificationText
+    ) -> Results:
+        """Send a message that is addressed to ``everyone`` to those ``recipients`` who have not had it yet."""
+        content = _compose(self._server.sender, everyone, message_id, text)
+        refused: Results = {}
+        failure = None
+        try:
+            async with self._connections:
+                await self._submit(recipients, content, refused)
+        except (OSError, DeliveryError, ConfigurationError) as error:  # smtplib's errors are OSErrors
+            failure = DeliveryFailure.from_error(error, f"the mail server {self._server.host}")
+        return {address: refused.get(address, failure) for address in recipients}
+
+    async def _submit(self, recipients: Sequence[str], content: bytes, refused: Results) -> None:
+        session = partial(_run_session, self._server, recipients, content, refused)
+        if self._tokens is None:
+            return await run_in_own_thread(partial(session, ""))
+        # A cached token may have been revoked, so a refusal counts only for a new one.
+        for is_cached in (True, False) if self._tokens.has_token else (False,):
+            try:
+                return await run_in_own_thread(partial(session, await self._tokens.get_token()))
+            except _LoginError:
+                self._tokens.discard_token()
+                if not is_cached:
+                    raise
+        return None
+
+
+def _compose(sender: str, everyone: Sequence[str], message_id: str, text: NotificationText) -> bytes:
+    message = EmailMessage(SMTP.clone(cte_type="7bit"))
+    message["Subject"], message["From"] = " ".join(text.title.split()), sender
+    # An unusual address still gets the message, but must not make the header invalid for everyone else.
+    message["To"] = ", ".join(filter(_PLAIN_ADDRESS.fullmatch, everyone)) or "undisclosed-recipients:;"
+    message["Date"] = datetime.now(UTC)
+    message["Message-ID"] = f"<{message_id}@{sender.partition('@')[2]}>"
+    message["Auto-Submitted"] = "auto-generated"  # suppresses out-of-office replies
+    message.set_content(text.body + "\n")
+    # At 78 columns Python may fold before the subject's first word, which leaves a space in front of it.
+    return message.as_bytes(policy=SMTP.clone(max_line_length=998 if text.title.isascii() else 78))
+
+
+def _run_session(server: MailServer, recipients: Sequence[str], content: bytes, refused: Results, token: str) -> None:
+    """Submit a message, and record in ``refused`` the recipients that the server rejects. Blocks."""
+    try:
+        with closing(_connect(server)) as connection:
+            if server.security == "starttls":
+                connection.starttls(context=get_shared_ssl_context())
+            connection.ehlo_or_helo_if_needed()
+            _log_in(connection, server, token)
+            _transfer(connection, server.sender, recipients, content, refused)
+            with suppress(OSError):  # the message is accepted: a retry would duplicate it
+                connection.quit()
+    except smtplib.SMTPAuthenticationError as error:
+        raise _LoginError(DeliveryFailure.from_smtp_status(error.smtp_code, "the login")) from None
+    except smtplib.SMTPResponseException as error:
+        subject = "the message" if isinstance(error, smtplib.SMTPDataError) else "the connection"
+        raise DeliveryError(DeliveryFailure.from_smtp_status(error.smtp_code, subject)) from None
+    except smtplib.SMTPNotSupportedError:
+        raise ConfigurationError("the mail server offers no STARTTLS or no login; check 'console.mail'") from None
+
+
+def _connect(server: MailServer) -> smtplib.SMTP:
+    if server.security == "tls":
+        return smtplib.SMTP_SSL(server.host, server.port, timeout=TIMEOUT_SECONDS, context=get_shared_ssl_context())
+    return smtplib.SMTP(server.host, server.port, timeout=TIMEOUT_SECONDS)
+
+
+def _log_in(connection: smtplib.SMTP, server: MailServer, token: str) -> None:
+    if token:
+        credentials = f"user={server.user or server.sender}\x01auth=Bearer {token}\x01\x01"
+        # A challenge with content describes an error; the server sends its status after an empty response.
+        connection.auth("XOAUTH2", lambda challenge=None: "" if challenge else credentials)
+    elif server.password_file:
+        connection.login(server.user, read_secret(server.password_file))
+
+
+def _transfer(
+    connection: smtplib.SMTP, sender: str, recipients: Sequence[str], content: bytes, refused: Results
+) -> None:
+    """Give the commands one by one: ``sendmail`` loses the recipients' own replies when a later step fails."""
+    use_utf8 = connection.has_extn("smtputf8") and not all(address.isascii() for address in recipients)
+    status, _ = connection.mail(sender, ["SMTPUTF8"] if use_utf8 else [])
+    if status != 250:
+        raise DeliveryError(DeliveryFailure.from_smtp_status(status, "the sender's address"))
+    for address in recipients:
+        if not (use_utf8 or address.isascii()):
+            refused[address] = DeliveryFailure(REFUSED, "the mail server takes addresses in ASCII only")
+        elif (status := connection.rcpt(address)[0]) not in (250, 251):
+            refused[address] = DeliveryFailure.from_smtp_status(status, "the address")
+    if len(refused) < len(recipients) and (status := connection.data(content)[0]) != 250:
+        raise DeliveryError(DeliveryFailure.from_smtp_status(status, "the message"))

@@ -1,0 +1,68 @@
+"""Access tokens for SMTP, by the OAuth2 client credentials grant."""
+
+import asyncio
+import time
+from typing import Final
+
+import httpx2
+from pydantic import BaseModel, Field, ValidationError
+
+from services.console.notifications.channels.failures import NOT_SENT, TIMEOUT_SECONDS, DeliveryError, DeliveryFailure
+from shared.config.notifications import MailOAuth
+from shared.formats.parsing.secrets import read_secret
+from shared.network.http_client import create_external_client
+
+RENEWAL_MARGIN_SECONDS: Final = 120
+
+_SERVER: Final = "the OAuth2 token endpoint"
+
+
+class _TokenResponse(BaseModel):
+    access_token: str = Field(pattern=r"^[ -~]+$")
+    expires_in: float = 0
+
+
+class AccessTokenCache:
+    """Fetches a token, and reuses it until shortly before it expires."""
+
+    def __init__(self, settings: MailOAuth) -> None:
+        self._settings = settings
+        self._token = ""
+        self._renew_at = 0.0
+
+    @property
+    def has_token(self) -> bool:
+        """Whether ``get_token`` would return a cached token."""
+        return time.monotonic() < self._renew_at
+
+    def discard_token(self) -> None:
+        """Make the next ``get_token`` fetch a new one."""
+        self._renew_at = 0.0
+
+    async def get_token(self) -> str:
+        """Return a token. Raises DeliveryError, and ConfigurationError if the secret cannot be read."""
+        if not self.has_token:
+            token = await self._fetch_token()
+            self._token = token.access_token
+            self._renew_at = time.monotonic() + token.expires_in - RENEWAL_MARGIN_SECONDS
+        return self._token
+
+    async def _fetch_token(self) -> _TokenResponse:
+        form = {
+            "grant_type": "client_credentials",
+            "client_id": self._settings.client_id,
+            "client_secret": read_secret(self._settings.client_secret_file),
+            "scope": self._settings.scope,
+        }
+        try:
+            async with asyncio.timeout(TIMEOUT_SECONDS), create_external_client(timeout=TIMEOUT_SECONDS) as client:
+                response = await client.post(self._settings.token_url, data=form)
+        except (httpx2.HTTPError, OSError) as error:
+            raise DeliveryError(DeliveryFailure.from_error(error, _SERVER)) from None
+        # Never final: nothing has refused the message, and it can leave once an expired secret is replaced.
+        if not response.is_success:
+            raise DeliveryError(DeliveryFailure(NOT_SENT, f"{_SERVER} answered {response.status_code}"))
+        try:
+            return _TokenResponse.model_validate_json(response.content)
+        except ValidationError:
+            raise DeliveryError(DeliveryFailure(NOT_SENT, f"{_SERVER} returned no access token")) from None

@@ -1,0 +1,130 @@
+"""Delivers queued messages: channels in parallel, each channel's messages in order, each recipient once."""
+
+import asyncio
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+from typing import Any, Final
+from uuid import uuid4
+
+import structlog
+from sqlalchemy import Row
+
+from services.console.notifications import health, queue
+from services.console.notifications.messages import NotificationText
+from services.console.notifications.queue import ChannelId
+from services.console.notifications.recipients import HOSTING, Channel, list_channels
+from services.console.notifications.sending import ChannelSender, Results
+from shared.common.backoff import compute_backoff
+from shared.common.transient_errors import get_error_code, is_transient
+from shared.config import BridgeConfig
+from shared.db.unit_of_work import UnitOfWorkFactory
+
+FIRST_BACKOFF_SECONDS: Final = 60
+MAX_BACKOFF_SECONDS: Final = 3600
+
+MAX_AGE: Final = timedelta(days=7)
+"""An older message is dropped: later summaries have reported what still holds."""
+
+SHUTDOWN_GRACE_SECONDS: Final = 5.0
+
+log = structlog.get_logger(__name__)
+
+
+class Dispatcher:
+    """Runs a task for each channel with due messages, so that a slow channel delays no other."""
+
+    def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig) -> None:
+        self._work = work
+        self._sender = ChannelSender(config.console)
+        self._channels = {(channel.vpd, channel.key): channel for channel in list_channels(config)}
+        self._tasks: dict[ChannelId, asyncio.Task[None]] = {}
+
+    async def start_due(self) -> int:
+        """Start delivering what is due, without waiting for it; return the number of messages."""
+        self._tasks = {channel_id: task for channel_id, task in self._tasks.items() if not task.done()}
+        now = self._work.clock.now()
+        async with self._work.engine.begin() as connection:
+            if self._tasks:
+                await queue.renew_leases(connection, self._tasks, now)
+            claimed = await queue.claim_due(connection, self._tasks, now)
+        for channel_id, messages in claimed.items():
+            self._tasks[channel_id] = asyncio.create_task(self._deliver(channel_id, messages))
+        return sum(map(len, claimed.values()))
+
+    async def wait(self) -> None:
+        """Wait for the deliveries that have started."""
+        await asyncio.gather(*self._tasks.values())
+
+    async def close(self) -> None:
+        """Give running deliveries a moment to end, then leave their messages to whoever runs next."""
+        if not self._tasks:
+            return
+        await asyncio.wait(self._tasks.values(), timeout=SHUTDOWN_GRACE_SECONDS)
+        cancelled = [channel_id for channel_id, task in self._tasks.items() if task.cancel()]
+        await asyncio.gather(*self._tasks.values(), return_exceptions=True)
+        if cancelled:
+            async with self._work.engine.begin() as connection:
+                await queue.release_leases(connection, cancelled, self._work.clock.now())
+
+    async def release_all(self) -> None:
+        """Take over the messages of a killed run. Only for a process that has the database to itself."""
+        async with self._work.engine.begin() as connection:
+            await queue.release_leases(connection, self._channels, self._work.clock.now())
+
+    async def send_test(self, channel: Channel, text: NotificationText) -> Results:
+        """Send a message at once and without retries. Its results count for the channel's health."""
+        results = await self._sender.send(channel, channel.recipients, f"test-{uuid4().hex}", text, set())
+        try:
+            async with self._work.engine.begin() as connection:
+                await health.record_results(connection, channel.vpd, results, self._work.clock.now())
+        except Exception as error:
+            if not is_transient(error):  # channels can be tested while the database is down
+                raise
+        return results
+
+    async def _deliver(self, channel_id: ChannelId, messages: Sequence[Row[Any]]) -> None:
+        channel = self._channels.get(channel_id)
+        retry_at: dict[str, datetime] = {}
+        try:
+            for message in messages:
+                if channel is None or self._work.clock.now() - message.made_at > MAX_AGE:
+                    async with self._work.engine.begin() as connection:
+                        await queue.update_message(connection, message, next_at=None)
+                else:
+                    await self._attempt(channel, message, retry_at)
+        except Exception as error:  # noqa: BLE001 - the lease runs out, and the rest is claimed again
+            report = log.warning if is_transient(error) else log.exception
+            report("notification delivery interrupted", vpd=channel_id[0], code=get_error_code(error))
+
+    async def _attempt(self, channel: Channel, message: Row[Any], retry_at: dict[str, datetime]) -> None:
+        """Send a message to those who lack it. Recipients in ``retry_at`` still wait for an earlier one."""
+        finished = set(message.finished)
+        recipients = [key for key in channel.recipients if key not in finished and key not in retry_at]
+        results: Results = {}
+        if recipients:
+            text = NotificationText(message.title, tuple(message.lines))
+            results = await self._sender.send(channel, recipients, _make_message_id(message), text, finished)
+        now, code = self._work.clock.now(), message.code
+        for key, failure in results.items():
+            if failure is not None:
+                code = failure.code
+                log.warning("notification not delivered", vpd=channel.vpd, code=code, error=failure.reason)
+                if not failure.is_final:
+                    delay = compute_backoff(message.attempts, FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS)
+                    retry_at[key] = now + timedelta(seconds=delay)
+        async with self._work.engine.begin() as connection:
+            await health.record_results(connection, channel.vpd, results, now)
+            await queue.update_message(
+                connection,
+                message,
+                finished=sorted(finished),
+                attempts=message.attempts + bool(results),
+                next_at=min((retry_at[key] for key in channel.recipients if key not in finished), default=None),
+                code=code,
+                sent_at=now if None in results.values() else message.sent_at,
+            )
+
+
+def _make_message_id(message: Row[Any]) -> str:
+    """The time is part of it because a restored database repeats ids, and receivers drop what they have seen."""
+    return f"{'all' if message.vpd == HOSTING else message.vpd}-{message.id}-{int(message.made_at.timestamp())}"

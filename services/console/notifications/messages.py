@@ -1,0 +1,183 @@
+"""The text of notifications. It never includes a person's name or number; the link leads to those."""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import astuple, dataclass
+from datetime import date
+from typing import NamedTuple
+
+from services.console.issues.collection import PAGES
+from services.console.notifications.recipients import HOSTING
+from services.console.notifications.rules import Notification
+from shared.config import BridgeConfig
+from shared.contracts.issues import Issue, IssueCause
+
+
+@dataclass(frozen=True, slots=True)
+class NotificationText:
+    """A notification's subject and paragraphs."""
+
+    title: str
+    lines: tuple[str, ...]
+
+    @property
+    def body(self) -> str:
+        """All lines as one text."""
+        return "\n\n".join(self.lines)
+
+
+@dataclass(frozen=True, slots=True)
+class FileStats:
+    """Files received in the last 24 hours, and their records."""
+
+    files: int
+    complete: int
+    records: int
+    applied: int
+    failed: int
+
+
+@dataclass(frozen=True, slots=True)
+class SentStats:
+    """Completions sent to ESR since yesterday."""
+
+    sent: int
+    confirmed: int
+    refused: int
+
+
+class NightStats(NamedTuple):
+    """The night of one trust or of all; None where a service did not respond."""
+
+    files: FileStats | None = None
+    sent: SentStats | None = None
+
+
+class MessageWriter:
+    """Writes the messages for a trust's channels or, with ``HOSTING`` as the VPD, for the hosting team's."""
+
+    def __init__(self, config: BridgeConfig, vpd: str, acknowledged: Collection[IssueCause] = ()) -> None:
+        self._config = config
+        self._acknowledged = acknowledged
+        self._vpd = vpd
+
+    def write_test(self) -> NotificationText:
+        """Return the message of ``esrbridge notify test``."""
+        return NotificationText(
+            f"{self._heading}: test", ("This channel receives the bridge's notifications. No action is needed.",)
+        )
+
+    def write(self, notification: Notification, day: date, stats: Mapping[str, NightStats]) -> NotificationText:
+        """Return an alert, its resolution or a summary. Only a summary uses ``day`` and ``stats``."""
+        if notification.kind == "summary":
+            return self._write_summary(notification, day, stats)
+        if notification.kind == "over":
+            return self._write_ending(notification.issues)
+        return NotificationText(f"{self._heading}: needs attention", tuple(map(self._advise, notification.issues)))
+
+    @property
+    def _heading(self) -> str:
+        return f"ESR Bridge, {'all trusts' if self._vpd == HOSTING else self._name(self._vpd)}"
+
+    def _write_ending(self, issues: Sequence[Issue]) -> NotificationText:
+        """Of a resolved issue the bridge sees only that it has gone, not whether somebody acted."""
+        resolved = [f"Resolved: {self._describe(m)}" for m in issues if m.cause not in self._acknowledged]
+        accepted = [
+            f"Acknowledged by an operator, not resolved: {self._describe(issue)}"
+            for issue in issues
+            if issue.cause in self._acknowledged
+        ]
+        return NotificationText(
+            f"{self._heading}: {'resolved' if resolved else 'acknowledged'}", (*resolved, *accepted)
+        )
+
+    def _write_summary(
+        self, notification: Notification, day: date, stats: Mapping[str, NightStats]
+    ) -> NotificationText:
+        vpds = [trust.vpd for trust in self._config.trusts] if self._vpd == HOSTING else [self._vpd]
+        nights = [stats.get(vpd, NightStats()) for vpd in vpds]
+        total = _add_stats(nights)
+        lines = [self._advise(issue) for issue in notification.issues]
+        if notification.unread:
+            lines.append(f"{', '.join(notification.unread)} did not respond: more may need attention.")
+        quiet = (
+            "Nothing needs you so far, but no file has arrived."
+            if _has_no_file(total)
+            else "All is well. Nothing needs you."
+        )
+        lines = [*(lines or [quiet]), *_detail_stats(total)]
+        if self._vpd == HOSTING:
+            for vpd, night in zip(vpds, nights, strict=True):
+                issue_count = sum(issue.vpd == vpd for issue in notification.issues)
+                lines.append(
+                    f"{self._name(vpd)}: "
+                    f"{_state_result(issue_count, notification.unread, night)}{_outline_stats(night)}."
+                )
+        result = _state_result(len(notification.issues), notification.unread, total)
+        return NotificationText(
+            f"{self._heading}, {day.day} {day:%b %Y}: {result}{_outline_stats(total)}", tuple(lines)
+        )
+
+    def _name(self, vpd: str) -> str:
+        trust = self._config.last_said_of(vpd)
+        if trust is None or not trust.name.strip():
+            return f"Trust {vpd}" if vpd.isdecimal() else "Hosting team"
+        name = " ".join(trust.name.split())
+        return f"{name} ({vpd})" if self._vpd == HOSTING else name
+
+    def _describe(self, issue: Issue) -> str:
+        trust = f"{self._name(issue.vpd)}: " if self._vpd == HOSTING else ""
+        meaning = issue.what.meaning[:1].upper() + issue.what.meaning[1:]
+        detail = "; ".join(filter(None, (f"{issue.number} in all" if issue.number > 1 else "", issue.code)))
+        return f"{trust}{meaning}{f' ({detail})' if detail else ''}."
+
+    def _advise(self, issue: Issue) -> str:
+        line, url = f"{self._describe(issue)} {issue.what.advice}", self._config.console.address
+        if not url:
+            return line
+        if self._config.trust(issue.vpd) is None:
+            return f"{line} {url}/"
+        return f"{line} {url}/trusts/{issue.vpd}/{PAGES.get(issue.what, 'tonight')}"
+
+
+def _state_result(issues: int, unavailable: Sequence[str], night: NightStats) -> str:
+    if issues:
+        return f"{_count(issues, 'issue')} {'needs' if issues == 1 else 'need'} attention"
+    return "status unknown" if unavailable else "no file has arrived" if _has_no_file(night) else "all is well"
+
+
+def _has_no_file(night: NightStats) -> bool:
+    return night.files is not None and not night.files.files
+
+
+def _add_stats(nights: Sequence[NightStats]) -> NightStats:
+    """A total is left out if any trust's part is missing: a partial sum would pass for the whole."""
+    files = [astuple(night.files) for night in nights if night.files]
+    sent = [astuple(night.sent) for night in nights if night.sent]
+    return NightStats(
+        FileStats(*map(sum, zip(*files, strict=True))) if 0 < len(files) == len(nights) else None,
+        SentStats(*map(sum, zip(*sent, strict=True))) if 0 < len(sent) == len(nights) else None,
+    )
+
+
+def _outline_stats(night: NightStats) -> str:
+    parts = [_count(night.files.files, "file"), _count(night.files.records, "record")] if night.files else []
+    parts += [f"{_count(night.sent.sent, 'completion')} sent"] if night.sent else []
+    return f" ({', '.join(parts)})" if parts else ""
+
+
+def _detail_stats(night: NightStats) -> list[str]:
+    files, sent = night
+    return [
+        f"Files in the last 24 hours: {files.files:,} received, {files.complete:,} complete. "
+        f"Records: {files.records:,}, of which {files.applied:,} applied and {files.failed:,} failed."
+        if files
+        else "The figures of files are not available.",
+        f"Completions since yesterday: {sent.sent:,} sent to ESR, {sent.confirmed:,} confirmed, "
+        f"{sent.refused:,} refused."
+        if sent
+        else "The figures of completions are not available.",
+    ]
+
+
+def _count(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"

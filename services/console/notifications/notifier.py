@@ -1,0 +1,131 @@
+"""Polls the services for what needs attention, queues the notifications that are due, and has them delivered."""
+
+import asyncio
+import time
+from collections.abc import Collection, Sequence
+from datetime import datetime
+from typing import Any, Final
+
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.console.issues import acknowledgements, history
+from services.console.issues.collection import fetch_service_issues, rank_issue
+from services.console.notifications import health, rules, store
+from services.console.notifications.delivery import Dispatcher
+from services.console.notifications.messages import MessageWriter, NightStats
+from services.console.notifications.night_stats import read_night_stats
+from services.console.notifications.recipients import HOSTING, Channel, list_channels
+from shared.common.clock import LONDON
+from shared.config import BridgeConfig
+from shared.contracts.issues import IssueCause
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.network.service_client import ServiceClient
+from shared.platform.service.component import IssueReader
+
+JOB: Final = "notices"
+
+POLL_SECONDS: Final = 60.0
+
+
+class Notifier:
+    """Notifies the channels of all trusts and of the hosting team."""
+
+    def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig, client: ServiceClient, own: IssueReader) -> None:
+        """``own`` returns the console's own issues."""
+        self._work = work
+        self._config = config
+        self._client = client
+        self._own = own
+        self._channels = list_channels(config)
+        self._dispatcher = Dispatcher(work, config)
+        self._next_poll = 0.0
+
+    async def start_due(self) -> int:
+        """Poll if it is time to, and start the deliveries that are due; return their number. Needs ``close``."""
+        started = await self._dispatcher.start_due()  # first, so that a poll which fails holds up no retry
+        if time.monotonic() >= self._next_poll:
+            await self.poll()
+            self._next_poll = time.monotonic() + POLL_SECONDS
+            started += await self._dispatcher.start_due()
+        return started
+
+    async def close(self) -> None:
+        """End the running deliveries."""
+        await self._dispatcher.close()
+
+    async def run(self) -> int:
+        """Like ``start_due``, but wait for the deliveries."""
+        started = await self.start_due()
+        await self._dispatcher.wait()
+        return started
+
+    async def run_one_shot(self) -> None:
+        """Send all that is due at the end of ``esrbridge once``. What fails is retried by the next run."""
+        await self._dispatcher.release_all()
+        await self.poll(one_shot=True)
+        await self._dispatcher.start_due()
+        await self._dispatcher.wait()
+
+    async def poll(self, *, one_shot: bool = False) -> None:
+        """Store the current issues, and queue the notifications that are due."""
+        vpds, now = [trust.vpd for trust in self._config.trusts], self._work.clock.now()
+        reported = await fetch_service_issues(self._client)
+        unread = [service for service, service_issues in reported.items() if service_issues is None]
+        async with self._work.engine.begin() as connection:
+            if not await store.try_lock(connection):
+                return  # another replica is polling
+            await health.prune_failures(connection, self._channels)
+            reported["console"] = list(await self._own(connection, self._config.trusts, now))
+            current = [item for service_issues in reported.values() for item in service_issues or () if item.number]
+            covered = await acknowledgements.follow_issues(connection, current, complete=not unread)
+            for service, service_issues in reported.items():
+                if service_issues is not None:
+                    await store.replace_issues(
+                        connection, service, [m for m in service_issues if m.cause not in covered], now
+                    )
+            await store.prune(connection, now, vpds)
+            issues = await store.list_tracked(connection)
+            served = [issue.issue for issue in issues if issue.issue.vpd in vpds]
+            await history.record_night_issues(connection, served, now)
+            await self._queue_due(connection, issues, covered, unread, now, one_shot=one_shot)
+
+    async def test_channels(self, vpd: str) -> list[dict[str, Any]]:
+        """Send a test message to each channel of a trust, or of ``HOSTING``, and return the results."""
+        return await asyncio.gather(*(self._test_channel(channel) for channel in self._channels if channel.vpd == vpd))
+
+    async def _queue_due(
+        self,
+        connection: AsyncConnection,
+        issues: Sequence[rules.TrackedIssue],
+        acknowledged: Collection[IssueCause],
+        unread: Sequence[str],
+        now: datetime,
+        *,
+        one_shot: bool,
+    ) -> None:
+        today = now.astimezone(LONDON).date()
+        worst_first = sorted(issues, key=lambda issue: rank_issue(issue.issue))
+        stats: dict[str, NightStats] = {}
+        for channel in self._channels:
+            relevant = [issue for issue in worst_first if channel.vpd in (HOSTING, issue.issue.vpd)]
+            alerted = await store.list_alerted(connection, channel)
+            last_summary = await store.find_last_summary(connection, channel, today)
+            due = rules.plan_notifications(
+                channel.settings, relevant, alerted, unread, last_summary, now, one_shot=one_shot
+            )
+            if any(notice.kind == "summary" for notice in due.notifications):
+                vpds = {trust.vpd for trust in self._config.trusts if channel.vpd in (HOSTING, trust.vpd)}
+                stats |= await read_night_stats(self._client, vpds - stats.keys(), unread, now)
+            writer = MessageWriter(self._config, channel.vpd, acknowledged)
+            await store.queue_notifications(
+                connection, channel, due, [writer.write(n, today, stats) for n in due.notifications], now
+            )
+
+    async def _test_channel(self, channel: Channel) -> dict[str, Any]:
+        results = await self._dispatcher.send_test(channel, MessageWriter(self._config, channel.vpd).write_test())
+        failures = [results[key] for key in channel.recipients]
+        if len(set(failures)) == 1:
+            reasons = [failure.reason for failure in failures[:1] if failure]
+        else:  # by position, because commands print no e-mail address
+            reasons = [f"recipient {n}: {failure.reason}" for n, failure in enumerate(failures, 1) if failure]
+        return {"place": channel.name, "sent": not reasons, "reason": "; ".join(reasons)}

@@ -1,0 +1,98 @@
+"""Which notifications a channel is due. No I/O here.
+
+An alert names each cause once, however many records it has, and its resolution is reported too. The morning summary
+lists every open issue, or says that there is none.
+"""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import date, datetime, timedelta
+from typing import Final, Literal
+
+from shared.common.clock import LONDON
+from shared.config.notifications import NotificationChannel
+from shared.contracts.issues import Issue, IssueCause, IssueKind
+
+NotificationKind = Literal["alert", "over", "summary"]
+
+ALERT_DELAY: Final = timedelta(minutes=10)
+ALERT_DELAYS: Final[Mapping[IssueKind, timedelta]] = {
+    IssueKind.LMS_WAITS: timedelta(hours=1),
+    IssueKind.FILE_HELD: timedelta(hours=1),
+}
+"""How long an issue lasts before its alert: many end unaided, such as an LMS that is being updated."""
+
+
+@dataclass(frozen=True, slots=True)
+class TrackedIssue:
+    """An issue, and since when the bridge has known of it."""
+
+    issue: Issue
+    found_at: datetime
+
+    @property
+    def cause(self) -> IssueCause:
+        """What an alert is sent once for."""
+        return self.issue.cause
+
+
+@dataclass(frozen=True, slots=True)
+class Notification:
+    """The content of a notification."""
+
+    kind: NotificationKind
+    issues: Sequence[Issue]
+    unread: Sequence[str] = ()
+    """Services that did not respond, so their issues are unknown."""
+    day: date | None = None
+    """The day whose summary it is."""
+
+
+@dataclass(frozen=True, slots=True)
+class DueNotifications:
+    """What a channel is due now, with the causes that these notifications alert to and resolve."""
+
+    notifications: Sequence[Notification]
+    alerted: Collection[IssueCause] = ()
+    resolved: Collection[IssueCause] = ()
+
+
+def plan_notifications(
+    channel: NotificationChannel,
+    tracked: Iterable[TrackedIssue],
+    alerted: Collection[IssueCause],
+    unread: Sequence[str],
+    last_summary: date | None,
+    now: datetime,
+    *,
+    one_shot: bool = False,
+) -> DueNotifications:
+    """Return the notifications that a channel is due now. ``alerted``: the causes it has had an alert for.
+
+    A ``one_shot`` run cannot wait: it alerts without delay, and before the summary's time it sends yesterday's summary
+    if that was missed. Otherwise a run scheduled for six o'clock would never send one.
+    """
+    local = now.astimezone(LONDON)
+    time, issues = local.strftime("%H:%M"), {issue.cause: issue for issue in tracked}
+    notifications: list[Notification] = []
+    if channel.summary and (one_shot or time >= channel.summary):
+        day = local.date() - timedelta(days=0 if time >= channel.summary else 1)
+        if last_summary is None or last_summary < day:
+            notifications.append(Notification("summary", [issue.issue for issue in issues.values()], unread, day))
+    if channel.quiet is not None and channel.quiet.contains(time):
+        return DueNotifications(notifications)
+    new = [
+        issue
+        for cause, issue in issues.items()
+        if cause not in alerted and issue.issue.what in channel.alerts and (one_shot or _has_lasted(issue, now))
+    ]
+    resolved = [] if unread else [cause for cause in alerted if cause not in issues]
+    if new:
+        notifications.append(Notification("alert", [issue.issue for issue in new]))
+    if resolved:
+        notifications.append(Notification("over", [Issue(vpd, what, 0, code) for vpd, what, code in sorted(resolved)]))
+    return DueNotifications(notifications, [issue.cause for issue in new], resolved)
+
+
+def _has_lasted(issue: TrackedIssue, now: datetime) -> bool:
+    return now - issue.found_at >= ALERT_DELAYS.get(issue.issue.what, ALERT_DELAY)

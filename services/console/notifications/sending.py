@@ -1,0 +1,57 @@
+"""Hands a message to the sender for its kind of channel."""
+
+from collections.abc import Collection
+from functools import partial
+
+from services.console.notifications.channels.chat import post_to_chat
+from services.console.notifications.channels.failures import DeliveryFailure
+from services.console.notifications.channels.mail import Mailer
+from services.console.notifications.channels.threads import run_in_own_thread
+from services.console.notifications.channels.webhook import post_webhook
+from services.console.notifications.messages import NotificationText
+from services.console.notifications.recipients import Channel
+from shared.config.console import ConsoleSettings
+from shared.errors import ConfigurationError
+
+NO_MAIL_SERVER = "'console.mail' is needed before anybody can get mail"
+
+Results = dict[str, DeliveryFailure | None]
+"""By recipient key; None means delivered."""
+
+
+class ChannelSender:
+    """Sends to any kind of channel."""
+
+    def __init__(self, console: ConsoleSettings) -> None:
+        self._mailer = Mailer(console.mail) if console.mail else None
+        self._console_url = console.address or ""
+
+    async def send(
+        self, channel: Channel, recipients: Collection[str], message_id: str, text: NotificationText, finished: set[str]
+    ) -> Results:
+        """Send to some recipients of a channel, and add to ``finished`` those that need no retry. Never raises.
+
+        ``message_id`` is the same in every attempt, so that a receiver can recognise a repeat.
+        """
+        try:
+            results = await self._send(channel, recipients, message_id, text, finished)
+        except Exception as error:  # noqa: BLE001 - whatever one channel does, the others go on
+            results = dict.fromkeys(recipients, DeliveryFailure.from_error(error, "the channel"))
+        finished.update(key for key, failure in results.items() if failure is None or failure.is_final)
+        return results
+
+    async def _send(
+        self, channel: Channel, recipients: Collection[str], message_id: str, text: NotificationText, finished: set[str]
+    ) -> Results:
+        settings, addresses = channel.settings, channel.recipients
+        if settings.webhook and settings.secret_file:
+            return dict.fromkeys(
+                recipients, await post_webhook(settings.webhook, settings.secret_file, message_id, text)
+            )
+        if settings.address_file:
+            post = partial(post_to_chat, settings.address_file, text, self._console_url, finished)
+            return dict.fromkeys(recipients, await run_in_own_thread(post))
+        if self._mailer is None:
+            raise ConfigurationError(NO_MAIL_SERVER)
+        results = await self._mailer.send(settings.mail, [addresses[key] for key in recipients], message_id, text)
+        return {key: results[addresses[key]] for key in recipients}

@@ -1,0 +1,122 @@
+"""The SQL of current issues, and of the notifications that each channel has been given."""
+
+from collections.abc import Collection, Iterable, Sequence
+from datetime import date, datetime, timedelta
+from typing import Final
+
+from sqlalchemy import delete, func, insert, select, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.console.notifications.messages import NotificationText
+from services.console.notifications.recipients import HOSTING, Channel
+from services.console.notifications.rules import DueNotifications, TrackedIssue
+from services.console.schema import ISSUES, NOTICES, NOTIFIED
+from shared.contracts.issues import Issue, IssueCause, IssueKind
+from shared.db import locks
+
+RETENTION: Final = timedelta(days=30)
+"""How long finished notifications are kept."""
+
+_WITHOUT_SERVED_TRUST: Final = (IssueKind.TRUST_REMOVED, IssueKind.SETTINGS, IssueKind.NOTIFICATIONS_FAILING)
+"""Kinds whose VPD need not be a served trust's. Only the hosting team's channels get those."""
+
+
+async def try_lock(connection: AsyncConnection) -> bool:
+    """Try to take the lock until the transaction ends."""
+    return await locks.try_lock_for_transaction(connection, locks.NOTICE_PLANNING)
+
+
+async def replace_issues(connection: AsyncConnection, service: str, issues: Iterable[Issue], now: datetime) -> None:
+    """Replace a service's stored issues. One that was stored already keeps its start time."""
+    rows = {(issue.vpd, issue.what.value, issue.code): issue.number for issue in issues if issue.number}
+    keys = sorted(rows)
+    columns = {
+        "service": service,
+        "vpd": [vpd for vpd, _, _ in keys],
+        "what": [what for _, what, _ in keys],
+        "code": [code for _, _, code in keys],
+    }
+    await connection.execute(_DELETE_ENDED, columns)
+    await connection.execute(_UPSERT, columns | {"number": [rows[key] for key in keys], "now": now})
+
+
+async def list_tracked(connection: AsyncConnection) -> list[TrackedIssue]:
+    """Return the stored issues, the oldest first."""
+    since = func.min(ISSUES.c.found_at)
+    query = (
+        select(ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code, func.sum(ISSUES.c.number), since)
+        .where(ISSUES.c.what.in_(list(IssueKind)))  # during an upgrade a newer replica may store new kinds
+        .group_by(ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code)
+        .order_by(since, ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code)
+    )
+    return [
+        TrackedIssue(Issue(vpd, IssueKind(what), int(number), code, found_at), found_at)
+        for vpd, what, code, number, found_at in await connection.execute(query)
+    ]
+
+
+async def list_alerted(connection: AsyncConnection, channel: Channel) -> set[IssueCause]:
+    """Return the causes that a channel has had an alert of."""
+    query = select(NOTIFIED.c.vpd, NOTIFIED.c.what, NOTIFIED.c.code).where(
+        NOTIFIED.c.place == channel.key, NOTIFIED.c.what.in_(list(IssueKind))
+    )
+    if channel.vpd != HOSTING:
+        query = query.where(NOTIFIED.c.vpd == channel.vpd)
+    return {(vpd, IssueKind(what), code) for vpd, what, code in await connection.execute(query)}
+
+
+async def find_last_summary(connection: AsyncConnection, channel: Channel, today: date) -> date | None:
+    """Return the day of a channel's last summary up to today."""
+    query = select(func.max(NOTICES.c.day)).where(
+        NOTICES.c.vpd == channel.vpd, NOTICES.c.place == channel.key, NOTICES.c.day <= today
+    )
+    day: date | None = await connection.scalar(query)
+    return day
+
+
+async def queue_notifications(
+    connection: AsyncConnection,
+    channel: Channel,
+    due: DueNotifications,
+    texts: Sequence[NotificationText],
+    now: datetime,
+) -> None:
+    """Queue a channel's notifications, one text each, and record the causes that they alert to and resolve."""
+    channel_key = channel.key
+    for notification, message in zip(due.notifications, texts, strict=True):
+        await connection.execute(
+            insert(NOTICES).values(
+                vpd=channel.vpd, place=channel_key, kind=notification.kind, day=notification.day,
+                title=message.title, lines=list(message.lines), made_at=now, next_at=now,
+            )
+        )  # fmt: skip
+    for vpd, what, code in due.alerted:
+        await connection.execute(
+            insert(NOTIFIED).values(vpd=vpd, place=channel_key, what=what.value, code=code, at=now)
+        )
+    for vpd, what, code in due.resolved:
+        is_cause = (NOTIFIED.c.vpd == vpd) & (NOTIFIED.c.what == what.value) & (NOTIFIED.c.code == code)
+        await connection.execute(delete(NOTIFIED).where(NOTIFIED.c.place == channel_key, is_cause))
+
+
+async def prune(connection: AsyncConnection, now: datetime, served: Collection[str]) -> None:
+    """Delete old notifications, and the issues of trusts that have left: those end without being resolved."""
+    await connection.execute(delete(NOTICES).where(NOTICES.c.next_at.is_(None), NOTICES.c.made_at < now - RETENTION))
+    for table in (ISSUES, NOTIFIED):
+        has_left = table.c.vpd.not_in(list(served)) & table.c.what.not_in(_WITHOUT_SERVED_TRUST)
+        await connection.execute(delete(table).where(has_left))
+
+
+_REPORTED: Final = "unnest(CAST(:vpd AS text[]), CAST(:what AS text[]), CAST(:code AS text[])"
+
+_DELETE_ENDED: Final = text(f"""
+DELETE FROM console.matters m WHERE m.service = :service
+    AND (m.vpd, m.what, m.code) NOT IN (SELECT * FROM {_REPORTED}) AS t)
+""")
+
+_UPSERT: Final = text(f"""
+INSERT INTO console.matters AS held (vpd, service, what, code, number, found_at)
+SELECT t.vpd, :service, t.what, t.code, t.number, CAST(:now AS timestamptz)
+FROM {_REPORTED}, CAST(:number AS int[])) AS t(vpd, what, code, number) ORDER BY 1, 3, 4
+ON CONFLICT (vpd, service, what, code) DO UPDATE SET number = excluded.number
+""")

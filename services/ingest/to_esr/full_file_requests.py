@@ -1,0 +1,156 @@
+"""Requests a full file from ESR (CSR, GDR), timed to leave neither a gap nor an overlap."""
+
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+import structlog
+from sqlalchemy import Row, func, select, update
+from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.ingest.domain import FEED_STREAM, next_snapshot_time
+from services.ingest.schema import FILES, REQUESTS
+from services.ingest.store import lock_trust
+from shared import events
+from shared.common.atomic_files import write_atomically
+from shared.common.credentials import describe_credential
+from shared.db.conditions import one_of
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import BridgeError, DecisionError
+from shared.esr.contract import prove_file
+from shared.esr.profile import Profile
+from shared.esr.specification.layout import Kind
+from shared.esr.writer import REQUEST_NUMBER, write_file
+
+log = structlog.get_logger(__name__)
+
+
+class FileActionError(DecisionError):
+    """The requested action is not possible for this file."""
+
+    code = "FILE_ACTION"
+
+
+class FullFileRequester:
+    """Writes and delivers snapshot requests."""
+
+    def __init__(self, work: UnitOfWorkFactory, profiles: Mapping[str, Profile], files: Path) -> None:
+        self._work = work
+        self._profiles = profiles
+        self._files = files
+
+    async def request(self, vpd: str, who: str, why: str) -> dict[str, Any]:
+        """Record a request for a full file and return it. Idempotent for the same snapshot time.
+
+        Raises FileActionError if the trust's profile has no request file.
+        """
+        profile = self._profiles.get(vpd)
+        kind = request_kind(profile) if profile else None
+        if profile is None or kind is None:
+            raise FileActionError(f"trust {vpd} is not served here, or its profile has no request for a full file")
+        now = self._work.clock.now()
+        async with self._work.unit() as uow:
+            await lock_trust(uow.connection, vpd)
+            as_at = next_snapshot_time(now.replace(tzinfo=None), await _last_window_end(uow.connection, vpd))
+            name = profile.file_name(vpd, kind.code, as_at.date(), REQUEST_NUMBER)
+            row = insert(REQUESTS).values(vpd=vpd, as_at=as_at, name=name, asked_at=now, who=who, why=why)
+            inserted = await uow.connection.execute(row.on_conflict_do_nothing())
+            if inserted.rowcount:
+                cause = events.Cause("", name, 0)
+                uow.emit(
+                    events.SnapshotRequested(vpd=vpd, cause=cause, status="requested", as_at=as_at.isoformat()), name
+                )
+                log.info("full file requested", vpd=vpd, file=name)
+        return {"vpd": vpd, "file": name, "as_at": as_at.isoformat()}
+
+    async def on_window_gap(self, vpd: str) -> None:
+        """Request a full file after a gap between windows, if the profile says to. Otherwise an operator decides."""
+        if self._profiles[vpd].control.window.on_break == "hold_and_request_full":
+            await self.request(vpd, "ingest", "a file's window does not begin where the last one ended (F008)")
+
+    async def deliver(self) -> int:
+        """Deliver recorded requests to the folders ESR collects from, and return their number.
+
+        Raises the first failure after delivering the others.
+        """
+        async with self._work.reading() as connection:
+            ready = await _undelivered(connection, sorted(self._profiles))
+        failed: list[BridgeError] = []
+        for row in ready:
+            try:
+                content = self._render(row)
+                prove_file(self._profiles[row.vpd], row.name, content, vpd=row.vpd)
+                write_atomically(self._files / row.vpd / "to-esr" / row.name, content)
+            except BridgeError as error:
+                failed.append(error)
+                continue
+            async with self._work.engine.begin() as connection:
+                await connection.execute(
+                    update(REQUESTS)
+                    .where(REQUESTS.c.vpd == row.vpd, REQUESTS.c.as_at == row.as_at)
+                    .values(delivered_at=self._work.clock.now())
+                )
+        if failed:
+            raise failed[0]
+        return len(ready)
+
+    def _render(self, row: Row[*tuple[Any, ...]]) -> bytes:
+        profile = self._profiles[row.vpd]
+        kind = request_kind(profile)
+        if kind is None:
+            raise FileActionError(f"the profile of trust {row.vpd} no longer has a request for a full file")
+        return write_file(
+            profile,
+            kind.code,
+            vpd=row.vpd,
+            date=row.as_at.date(),
+            seq=REQUEST_NUMBER,
+            created=row.as_at,
+            previous_run=None,
+            current_run=row.as_at,
+            records=[],
+        )
+
+
+def request_kind(profile: Profile) -> Kind | None:
+    """Return the kind of file that requests a full file, or None if the profile has none."""
+    return next(
+        (
+            candidate
+            for candidate in profile.kinds.values()
+            if candidate.mode == "request" and candidate.flow == "lms_to_esr"
+        ),
+        None,
+    )
+
+
+async def list_requests(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
+    """Return the requests of a trust, the newest first."""
+    query = select(REQUESTS).where(REQUESTS.c.vpd == vpd).order_by(REQUESTS.c.as_at.desc())
+    return [
+        {
+            "file": row.name,
+            "as_at": row.as_at.isoformat(),
+            "who": row.who,
+            **describe_credential(row.credential),
+            "why": row.why,
+            "delivered": row.delivered_at is not None,
+        }
+        for row in await connection.execute(query)
+    ]
+
+
+async def _last_window_end(connection: AsyncConnection, vpd: str) -> datetime | None:
+    """Return the end of the newest window among applied and waiting files."""
+    query = select(func.max(FILES.c.current_run)).where(
+        FILES.c.vpd == vpd, FILES.c.stream == FEED_STREAM, FILES.c.status != "quarantined"
+    )
+    window_end: datetime | None = await connection.scalar(query)
+    return window_end
+
+
+async def _undelivered(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[Row[*tuple[Any, ...]]]:
+    query = select(REQUESTS).where(REQUESTS.c.delivered_at.is_(None), one_of(REQUESTS.c.vpd, vpds))
+    return (await connection.execute(query.order_by(REQUESTS.c.vpd, REQUESTS.c.as_at))).all()

@@ -1,0 +1,166 @@
+"""Queries for confirmations: files not yet confirmed, and the confirmations written."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Final
+
+from sqlalchemy import Row, Text, cast, delete, func, insert, select, text, update
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.ingest.schema import ANSWERS, FILES, LINE_CODES, UNANSWERED
+from services.ingest.store import is_arrival
+from shared.db import locks
+from shared.db.bulk import build_bulk_insert
+from shared.db.conditions import one_of
+from shared.network.transport.sent_files import SentFileMarker
+
+BATCH_SIZE: Final = 50
+
+AnyRow = Row[*tuple[Any, ...]]
+
+
+@dataclass(frozen=True, slots=True)
+class FileConfirmation:
+    """A confirmation: its sequence number, the file it confirms and the status. Times are naive and local."""
+
+    vpd: str
+    number: int
+    name: str
+    file: str
+    sha256: str
+    status: str
+    current_run: datetime
+
+
+async def list_unconfirmed(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[AnyRow]:
+    """Return the files that have not been confirmed to their sender, oldest first."""
+    query = select(FILES).where(text(UNANSWERED), one_of(FILES.c.vpd, vpds))
+    return (await connection.execute(query.order_by(FILES.c.received_at, FILES.c.number).limit(BATCH_SIZE))).all()
+
+
+async def lock_unconfirmed(connection: AsyncConnection, row: AnyRow) -> AnyRow | None:
+    """Serialise a trust's confirmations across replicas. Return None if another has confirmed this file."""
+    await locks.lock_for_transaction(connection, locks.make_answers_key(row.vpd))
+    query = select(FILES).where(is_arrival(row.vpd, row.name, row.sha256), text(UNANSWERED))
+    return (await connection.execute(query)).first()
+
+
+async def last_confirmation(connection: AsyncConnection, vpd: str) -> AnyRow | None:
+    """Return the last confirmation of a trust."""
+    query = select(ANSWERS).where(ANSWERS.c.vpd == vpd).order_by(ANSWERS.c.number.desc()).limit(1)
+    return (await connection.execute(query)).first()
+
+
+async def add_confirmation(connection: AsyncConnection, confirmation: FileConfirmation) -> None:
+    """Record a confirmation that is to be delivered."""
+    await connection.execute(
+        insert(ANSWERS).values(
+            vpd=confirmation.vpd,
+            number=confirmation.number,
+            name=confirmation.name,
+            file=confirmation.file,
+            sha256=confirmation.sha256,
+            status=confirmation.status,
+            current_run=confirmation.current_run,
+        )
+    )
+
+
+async def add_recovered(connection: AsyncConnection, vpd: str, departed: SentFileMarker, now: datetime) -> None:
+    """Record a delivered confirmation that is missing from the database. The file it confirmed is unknown."""
+    await connection.execute(
+        insert(ANSWERS).values(
+            vpd=vpd,
+            number=departed.number,
+            name=departed.name,
+            file="",
+            sha256="",
+            status="",
+            current_run=departed.current_run,
+            delivered_at=now,
+        )
+    )
+
+
+async def mark_confirmed(connection: AsyncConnection, row: AnyRow, *, repeat: bool) -> None:
+    """Record that a file, or with ``repeat`` a repeat of it, has been confirmed."""
+    values = {"repeats_answered": row.repeats_answered + 1} if repeat else {"answered": True}
+    await connection.execute(update(FILES).where(is_arrival(row.vpd, row.name, row.sha256)).values(values))
+
+
+async def mark_not_required(connection: AsyncConnection, row: AnyRow) -> None:
+    """Record that a file is of a kind that needs no confirmation."""
+    await connection.execute(
+        update(FILES)
+        .where(is_arrival(row.vpd, row.name, row.sha256))
+        .values(answered=FILES.c.status.in_(("complete", "quarantined", "refused", "discarded")))
+        .values(repeats_answered=FILES.c.repeats)
+    )
+
+
+async def list_undelivered(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[AnyRow]:
+    """Return confirmations that are written but may not be in their folder."""
+    query = select(ANSWERS).where(ANSWERS.c.delivered_at.is_(None), one_of(ANSWERS.c.vpd, vpds))
+    return (await connection.execute(query.order_by(ANSWERS.c.vpd, ANSWERS.c.number))).all()
+
+
+async def mark_delivered(connection: AsyncConnection, row: AnyRow, now: datetime) -> bool:
+    """Record a delivery. Return False if it was already recorded."""
+    result = await connection.execute(
+        update(ANSWERS)
+        .where(ANSWERS.c.vpd == row.vpd, ANSWERS.c.number == row.number, ANSWERS.c.delivered_at.is_(None))
+        .values(delivered_at=now)
+    )
+    return bool(result.rowcount)
+
+
+async def delete_undelivered(connection: AsyncConnection, row: AnyRow) -> None:
+    """Delete an undeliverable confirmation and all later undelivered ones, so that they are rewritten."""
+    condition = (ANSWERS.c.vpd == row.vpd) & (ANSWERS.c.number >= row.number) & ANSWERS.c.delivered_at.is_(None)
+    deleted = (await connection.execute(delete(ANSWERS).where(condition).returning(ANSWERS))).all()
+    for entry in deleted:
+        repeat = entry.status == "DUPLICATE"
+        values = {"repeats_answered": FILES.c.repeats_answered - 1} if repeat else {"answered": False}
+        await connection.execute(update(FILES).where(is_arrival(entry.vpd, entry.file, entry.sha256)).values(values))
+
+
+async def load_error_codes(connection: AsyncConnection, vpd: str, file: str) -> dict[int, str]:
+    """Return the error codes of a file's dead-lettered lines, by line."""
+    query = select(LINE_CODES.c.line, LINE_CODES.c.code).where(LINE_CODES.c.vpd == vpd, LINE_CODES.c.file == file)
+    return {row.line: row.code for row in await connection.execute(query)}
+
+
+async def load_error_code(connection: AsyncConnection, vpd: str, file: str, line: int) -> str:
+    """Return a dead-lettered line's error code, or an empty string if it is unknown."""
+    condition = (LINE_CODES.c.vpd == vpd) & (LINE_CODES.c.file == file) & (LINE_CODES.c.line == line)
+    return await connection.scalar(select(LINE_CODES.c.code).where(condition)) or ""
+
+
+async def save_error_codes(connection: AsyncConnection, line_codes: Sequence[tuple[str, str, int, str]]) -> None:
+    """Store the error codes of dead-lettered lines: (trust, file, line, code)."""
+    rows = sorted({(vpd, file, line): code for vpd, file, line, code in line_codes}.items())
+    if rows:
+        await connection.execute(
+            _UPSERT_CODES,
+            {
+                "vpd": [key[0] for key, _ in rows],
+                "file": [key[1] for key, _ in rows],
+                "line": [key[2] for key, _ in rows],
+                "code": [code for _, code in rows],
+            },
+        )
+
+
+async def list_for_file(connection: AsyncConnection, vpd: str, file: str) -> list[dict[str, Any]]:
+    """Return a file's confirmations, oldest first."""
+    delivered = cast(ANSWERS.c.delivered_at, Text)
+    query = (
+        select(ANSWERS.c.name, ANSWERS.c.status, func.coalesce(delivered, "").label("delivered_at"))
+        .where(ANSWERS.c.vpd == vpd, ANSWERS.c.file == file)
+        .order_by(ANSWERS.c.number)
+    )
+    return [dict(row._mapping) for row in await connection.execute(query)]  # noqa: SLF001 - SQLAlchemy's public name
+
+
+_UPSERT_CODES: Final = build_bulk_insert(LINE_CODES, ("vpd", "file", "line", "code"), on_conflict="update")

@@ -1,0 +1,104 @@
+"""Collects each trust's completions into files for ESR, which are stored in the database and then delivered.
+
+A file's bytes, number and records are committed together before delivery. Numbers therefore have no gaps, and after a
+crash the same bytes are delivered.
+"""
+
+import zlib
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Final
+
+from services.outbound.locks import trust_lock
+from services.outbound.to_esr import store
+from services.outbound.to_esr.delivery import CompletionFileDelivery
+from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND, CompletionFileBuilder
+from services.outbound.to_esr.sequence_guard import WRITE_LOCK, SequenceGuard
+from shared.common.clock import Clock
+from shared.config import TrustConfig
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.errors import DecisionError
+from shared.esr.profile import Profile
+
+_POLICY_DEPENDENT_STATES: Final = ("waiting", "withheld", "overdue")
+"""States that a change to the trust's policy can affect."""
+
+
+class CompletionFileService:
+    """Writes and delivers the completion files of every trust."""
+
+    def __init__(
+        self,
+        work: UnitOfWorkFactory,
+        trusts: Sequence[TrustConfig],
+        profiles: Mapping[str, Profile],
+        files: Path,
+        clock: Clock,
+    ) -> None:
+        self._work = work
+        self._trusts = {trust.vpd: trust for trust in trusts}
+        self._profiles = profiles
+        self._delivery = CompletionFileDelivery(work, trusts, files)
+        self._clock = clock
+        self.numbers = SequenceGuard(work, trusts, profiles, files)
+
+    @property
+    def waiting(self) -> Mapping[str, str]:
+        """The error code that blocks each trust's files, by trust."""
+        return self._delivery.waiting
+
+    async def rerun_cut_off(self, vpd: str, day: int) -> int:
+        """Rerun a day's (yyyymmdd) cut-off, writing only what it missed.
+
+        Raises DecisionError if the cut-off is still in the future.
+        """
+        now = self._clock.now()
+        today = int(now.strftime("%Y%m%d"))
+        if day > today or (day == today and now.strftime("%H:%M") < self._trusts[vpd].completions.cut_off):
+            raise DecisionError("the cut-off of that day has not come; without a day a file is written now")
+        return await self.write(vpd, once_on=day)
+
+    async def write(self, vpd: str, *, once_on: int = 0) -> int:
+        """Write pending completions to as many files as the limits require. Return the number of records.
+
+        With ``once_on``, do nothing if that day's (yyyymmdd) cut-off is done, which it is once its last file is
+        written. Completions wait if the profile has no completion file, as with Generic Outbound.
+        """
+        if COMPLETION_FILE_KIND not in self._profiles[vpd].kinds:
+            return 0
+        builder = CompletionFileBuilder(self._trusts[vpd], self._profiles[vpd])
+        written = 0
+        async with trust_lock(self._work.engine, WRITE_LOCK, vpd) as acquired:
+            while acquired:
+                async with self._work.unit() as uow:
+                    if once_on and await store.get_counter(uow.connection, vpd, "cut_off") >= once_on:
+                        return written
+                    await self.numbers.catch_up(uow.connection, vpd)
+                    await self._apply_policy_change(uow, vpd)
+                    file = await builder.build_next(uow, self._clock.now(), once_on)
+                    if once_on and not file.left_over:
+                        await store.set_counter(uow.connection, vpd, "cut_off", once_on)
+                written += file.written
+                if not file.left_over:
+                    break
+        return written
+
+    async def deliver(self, vpd: str = "") -> int:
+        """Deliver the written files of one trust or all, and publish that their records were sent.
+
+        Returns the number of steps taken.
+        """
+        await self.numbers.check_at_startup()
+        return await self._delivery.run(vpd)
+
+    async def is_cut_off_done(self, vpd: str, day: int) -> bool:
+        """Whether the last file of a day's (yyyymmdd) cut-off has been written."""
+        async with self._work.reading() as connection:
+            return await store.get_counter(connection, vpd, "cut_off") >= day
+
+    async def _apply_policy_change(self, uow: UnitOfWork, vpd: str) -> None:
+        """Requeue policy-dependent completions if the trust's policy has changed."""
+        fingerprint = zlib.crc32(self._trusts[vpd].completions.model_dump_json().encode())
+        if await store.get_counter(uow.connection, vpd, "completion_policy") != fingerprint:
+            await store.requeue_by_state(uow.connection, vpd, _POLICY_DEPENDENT_STATES)
+            await store.set_counter(uow.connection, vpd, "completion_policy", fingerprint)

@@ -1,0 +1,169 @@
+"""Delivers written files to where ESR collects them, and publishes that their records were sent.
+
+A file counts as sent once it is in the trust's folder or, with a remote connection, once its delivery is recorded.
+Until then the same bytes are put there again, and later files wait.
+"""
+
+import asyncio
+from collections.abc import Mapping, Sequence
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Final
+
+import structlog
+
+from services.outbound.locks import trust_lock
+from services.outbound.to_esr import outfiles
+from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND
+from services.outbound.to_esr.outfiles import OutFile, SentRecord
+from shared import events
+from shared.common.atomic_files import write_atomically
+from shared.config import TrustConfig
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.errors import StorageUnavailableError, TransportConflictError
+from shared.events import Cause
+from shared.network.transport.sent_files import OUTBOX, SentFileMarker, record_sent_file
+
+PUBLISH_BATCH_SIZE: Final = 2_000
+"""Records published in one transaction."""
+
+log = structlog.get_logger(__name__)
+
+
+class CompletionFileDelivery:
+    """Delivers the completion files of every trust, each trust's in order."""
+
+    def __init__(self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], files: Path) -> None:
+        self._work = work
+        self._trusts = {trust.vpd: trust for trust in trusts}
+        self._files = files
+        self._waiting: dict[str, str] = {}
+        self._purged_on: dict[str, int] = {}
+
+    @property
+    def waiting(self) -> Mapping[str, str]:
+        """The error code that blocks each trust's files, by trust."""
+        return self._waiting
+
+    async def run(self, only: str = "") -> int:
+        """Deliver the pending files of one trust or all. Return the number of steps taken."""
+        done = 0
+        async with self._work.reading() as connection:
+            unfinished = await outfiles.trusts_with_pending_files(connection)
+        for trust in self._trusts.values() if not only else [self._trusts[only]]:
+            if trust.vpd in unfinished:
+                done += await self._deliver_trust(trust)
+            await self._purge_expired(trust)
+        return done
+
+    async def _pending_files(self, trust: TrustConfig) -> Sequence[OutFile]:
+        async with self._work.reading() as connection:
+            return await outfiles.list_pending(connection, trust.vpd)
+
+    async def _deliver_trust(self, trust: TrustConfig) -> int:
+        done = 0
+        async with trust_lock(self._work.engine, "completion-delivery", trust.vpd) as acquired:
+            if not acquired:
+                return 0
+            self._waiting.pop(trust.vpd, None)
+            try:
+                # Query again under the lock: another replica may have delivered them, and ESR collected them.
+                for file in await self._pending_files(trust):
+                    steps, delivered = await self._deliver_file(trust, file)
+                    done += steps
+                    if not delivered:
+                        break
+            except (TransportConflictError, StorageUnavailableError) as error:
+                self._waiting[trust.vpd] = error.code
+                log.warning("completion file kept back", vpd=trust.vpd, code=error.code, reason=error.sentence)
+        return done
+
+    async def _deliver_file(self, trust: TrustConfig, file: OutFile) -> tuple[int, bool]:
+        """Return how many steps were taken, and whether the file is delivered."""
+        delivered_at, steps = file.delivered_at, 0
+        if delivered_at is None:
+            delivered_at, steps = await self._transfer(trust, file)
+            if delivered_at is None:
+                return steps, False
+            async with self._work.engine.begin() as connection:
+                await outfiles.mark_delivered(connection, file, delivered_at)
+            log.info("completion file delivered", vpd=file.vpd, file=file.name)
+        while await self._publish_batch(file, delivered_at):
+            steps += 1
+        return steps + 1, True
+
+    async def _transfer(self, trust: TrustConfig, file: OutFile) -> tuple[datetime | None, int]:
+        """Return when the file reached ESR (None if it has not yet), and the number of files written."""
+        remote = trust.esr.remote and bool(trust.esr.deliver_to)
+        async with self._work.reading() as connection:
+            if remote and (
+                delivered_at := await outfiles.remote_delivery_time(connection, file, f"esr:{trust.esr.deliver_to}")
+            ):
+                return delivered_at, 0
+            content = await outfiles.load_content(connection, file)
+        put = await asyncio.to_thread(self._put, file, content)
+        return None if remote else self._work.clock.now(), int(put)
+
+    def _put(self, file: OutFile, content: bytes) -> bool:
+        trust = self._files / file.vpd
+        put = put_once(trust / OUTBOX / file.name, content)
+        record_sent_file(trust, COMPLETION_FILE_KIND, SentFileMarker(file.name, file.number, file.current_run))
+        return put
+
+    async def _publish_batch(self, file: OutFile, delivered_at: datetime) -> bool:
+        """Publish the next records of a delivered file. Return whether there may be more."""
+        async with self._work.unit() as uow:
+            sent = await outfiles.mark_next_sent(uow.connection, file, delivered_at, PUBLISH_BATCH_SIZE)
+            for record in sent:
+                publish_sent(uow, file.vpd, file.name, record, delivered_at)
+            if len(sent) < PUBLISH_BATCH_SIZE:
+                await outfiles.mark_published(uow.connection, file)
+        return len(sent) == PUBLISH_BATCH_SIZE
+
+    async def _purge_expired(self, trust: TrustConfig) -> None:
+        """Once a day, delete the content of files whose retention has ended."""
+        now = self._work.clock.now()
+        if self._purged_on.get(trust.vpd) == now.toordinal():
+            return
+        async with self._work.engine.begin() as connection:
+            await outfiles.purge_content(connection, trust.vpd, now - timedelta(days=trust.archive_days))
+        self._purged_on[trust.vpd] = now.toordinal()
+
+
+def put_once(path: Path, content: bytes) -> bool:
+    """Write a file unless an identical one exists, and return whether it was written.
+
+    Raises TransportConflictError if a different file has the name; it is never overwritten.
+    """
+    try:
+        if path.exists():
+            if path.read_bytes() == content:
+                return False
+            raise TransportConflictError(
+                f"'to-esr' holds another file under the name {path.name}; compare the two, and remove the wrong one"
+            )
+        write_atomically(path, content)
+    except OSError as error:
+        raise StorageUnavailableError(f"{path.name} cannot be put into 'to-esr' ({error.strerror})") from error
+    return True
+
+
+def publish_sent(uow: UnitOfWork, vpd: str, file: str, sent: SentRecord, delivered_at: datetime) -> None:
+    """Publish that a record was sent in a file."""
+    event = events.CompletionSent(
+        vpd=vpd,
+        cause=Cause("", "", 0),
+        reference=sent.reference,
+        person_id=sent.person_id,
+        key=sent.key,
+        competence_id=sent.content.competence_id,
+        achieved_on=sent.content.achieved_on,
+        expires_on=sent.content.expires_on,
+        sent_file=file,
+        position=sent.position,
+        resend=sent.change == "resend",
+        change=sent.change,
+        replaces=sent.replaces,
+        sent_at=delivered_at.astimezone(UTC).isoformat(),
+    )
+    uow.emit(event, sent.reference, file)

@@ -1,0 +1,219 @@
+"""Builds one completion file in one transaction, deciding on completions page by page.
+
+Memory grows only with the file's size: completions are read in pages and records are held packed.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import date, datetime, timedelta
+from typing import Any, Final
+
+import msgspec
+
+from services.outbound.to_esr import outfiles, store
+from services.outbound.to_esr.content import (
+    LOAD,
+    WITHDRAW,
+    completion_record,
+    fit_free_text,
+    make_reference,
+    person_columns,
+)
+from services.outbound.to_esr.decision_types import NextStep
+from services.outbound.to_esr.outfiles import NewRecord, OutFile
+from services.outbound.to_esr.rules import decide_next_step
+from services.outbound.to_esr.store import CompletionCase
+from shared import events
+from shared.config import TrustConfig
+from shared.db.unit_of_work import UnitOfWork
+from shared.esr.contract import prove_file
+from shared.esr.profile import Profile
+from shared.esr.reader import check_fields
+from shared.esr.writer import write_file
+from shared.events import Cause, Change, Person
+
+COMPLETION_FILE_KIND: Final = "CMP"
+PAGE_SIZE: Final = 1_000
+
+WITHHELD_STATES: Final = ("withheld", "held_by_esr", "unsendable")
+"""States that are published as withheld when a completion enters them."""
+
+
+@dataclass(slots=True)
+class FileDraft:
+    """The records collected for one file. ``left_over`` means a limit deferred some to the next file."""
+
+    written: int = 0
+    left_over: bool = False
+    reference: int = 0
+    packed: list[bytes] = field(default_factory=list)
+    per_achievement: Counter[tuple[str, str]] = field(default_factory=Counter)
+
+    def records(self) -> Iterator[tuple[str, Mapping[str, str]]]:
+        """Yield the records in the form that the file writer takes."""
+        for packed_record in self.packed:
+            columns: dict[str, str] = msgspec.msgpack.decode(packed_record)
+            yield (LOAD if len(columns) > 1 else WITHDRAW), columns
+
+
+class CompletionFileBuilder:
+    """Builds one trust's completion files. The caller must hold the trust's lock."""
+
+    def __init__(self, trust: TrustConfig, profile: Profile) -> None:
+        self._trust = trust
+        self._profile = profile
+
+    async def build_next(self, uow: UnitOfWork, now: datetime, day: int) -> FileDraft:
+        """Write the next file if there is anything to send. ``day`` (yyyymmdd) is its cut-off, or 0 on demand."""
+        last = await outfiles.latest_file(uow.connection, self._trust.vpd)
+        number = last.number + 1 if last else self._trust.completions.first_sequence
+        run = next_window_end(last.current_run if last else None, now)
+        name = self._profile.file_name(self._trust.vpd, COMPLETION_FILE_KIND, run.date(), number)
+        file = OutFile(self._trust.vpd, number, name, run)
+        draft = FileDraft(reference=await store.get_counter(uow.connection, self._trust.vpd, "reference"))
+        await self._collect(uow, file, draft, now)
+        if draft.written:
+            content = write_file(
+                self._profile,
+                COMPLETION_FILE_KIND,
+                vpd=self._trust.vpd,
+                date=run.date(),
+                seq=number,
+                created=run,
+                previous_run=last.current_run if last else None,
+                current_run=run,
+                records=draft.records(),
+            )
+            prove_file(self._profile, name, content, vpd=self._trust.vpd)
+            await outfiles.add_file(uow.connection, file, content, records=draft.written, day=day)
+            await store.set_counter(uow.connection, self._trust.vpd, "reference", draft.reference)
+        return draft
+
+    async def _collect(self, uow: UnitOfWork, file: OutFile, draft: FileDraft, now: datetime) -> None:
+        after = ("", "")
+        while draft.written < self._trust.completions.rows_per_file:
+            keys = await store.lock_pending(uow.connection, self._trust.vpd, now.date(), after, PAGE_SIZE)
+            if not keys:
+                return
+            cases = await store.load_cases(uow.connection, self._trust.vpd, keys)
+            first = draft.written + 1
+            decided = self._decide_all(uow, cases, draft, now)
+            await store.save_decisions(uow.connection, self._trust.vpd, [(case, step) for case, step, _ in decided])
+            records = [record for _, _, record in decided if record is not None]
+            await outfiles.add_records(uow.connection, file, first, records, now)
+            after = keys[-1]
+        draft.left_over = True
+
+    def _decide_all(
+        self, uow: UnitOfWork, cases: Sequence[CompletionCase], draft: FileDraft, now: datetime
+    ) -> list[tuple[CompletionCase, NextStep, NewRecord | None]]:
+        decided: list[tuple[CompletionCase, NextStep, NewRecord | None]] = []
+        for case in cases:
+            next_step = decide_next_step(
+                case.desired, case.items, case.person_summary, self._trust.completions, now.date()
+            )
+            record = None
+            if next_step.change:
+                if not self._has_room(case, next_step, draft):
+                    continue
+                record, next_step = self._add_record(case, next_step, next_step.change, draft, now.date())
+            if case.barred and next_step.state == "withdrawn":
+                next_step = replace(next_step, code="O203")
+            _publish_if_withheld(uow, self._trust.vpd, case, next_step)
+            decided.append((case, next_step, record))
+        return decided
+
+    def _has_room(self, case: CompletionCase, next_step: NextStep, draft: FileDraft) -> bool:
+        """Whether the file may hold one record more, of this person and competence."""
+        achievement_key = (case.person_id, next_step.content.competence_id)
+        policy = self._trust.completions
+        if (
+            draft.written >= policy.rows_per_file
+            or draft.per_achievement[achievement_key] >= policy.rows_per_achievement
+        ):
+            draft.left_over = True
+            return False
+        return True
+
+    def _add_record(
+        self, case: CompletionCase, next_step: NextStep, change: Change, draft: FileDraft, today: date
+    ) -> tuple[NewRecord | None, NextStep]:
+        """Build a step's record and reference, or mark the completion unsendable if the record is invalid."""
+        record_reference = next_step.reference or make_reference(self._trust.vpd, draft.reference + 1)
+        record = _build_record(case, next_step, change, record_reference)
+        if change == "withdrawal":
+            columns = {"lms_reference": record_reference}
+        else:
+            person = case.person or Person(person_id=case.person_id, state="unknown")
+            columns = completion_record(
+                self._trust.vpd, record_reference, person, record.content, change, record.replaces
+            )
+            columns = fit_free_text(columns, self._profile.encoding, self._profile.delimiter)
+            faults = [error for error in check_fields(self._profile, LOAD, columns) if not error.warning]
+            if faults:
+                tomorrow = today + timedelta(days=1)  # the profile may be corrected, which no event announces
+                code, column = faults[0].code, faults[0].column or ""
+                return None, NextStep(
+                    "unsendable", code=code, waits_for="operator", look_on=tomorrow, fault_column=column
+                )
+        draft.written += 1
+        draft.reference += not next_step.reference
+        draft.per_achievement[case.person_id, record.content.competence_id] += 1
+        draft.packed.append(msgspec.msgpack.encode(columns))
+        return record, next_step
+
+
+def _build_record(case: CompletionCase, next_step: NextStep, change: Change, record_reference: str) -> NewRecord:
+    return NewRecord(
+        person_id=case.person_id,
+        key=case.key,
+        reference=record_reference,
+        change=change,
+        replaces=next_step.replaces,
+        content=next_step.content,
+        person=person_columns(case.person) if case.person else {},
+        person_revision=case.person.revision if case.person else 0,
+    )
+
+
+def next_window_end(last: datetime | None, now: datetime) -> datetime:
+    """Return the end of a file's window in UK local time: now, but always after the previous end.
+
+    In October an hour repeats, and a clock may be put back. The window is then one second long.
+    """
+    local = now.replace(tzinfo=None, microsecond=0)
+    return local if last is None or local > last else last + timedelta(seconds=1)
+
+
+def _publish_if_withheld(uow: UnitOfWork, vpd: str, case: CompletionCase, next_step: NextStep) -> None:
+    """Publish that a completion is withheld, once for each reason."""
+    if (next_step.state, next_step.code) == (case.state, case.code):
+        return
+    if next_step.state not in WITHHELD_STATES:
+        return
+    revision = case.person.revision if case.person else 0
+    cause = case.event_data.get("cause")
+    publish_withheld(uow, vpd, case.person_id, case.key, case.revision, next_step.code, cause, revision)
+    if next_step.state == "unsendable":
+        event_cause = Cause(**cause) if cause else Cause("", "", 0)
+        failed = events.DeliveryFailed(vpd=vpd, cause=event_cause, subject=case.key, code=next_step.code)
+        uow.emit(failed, case.key, case.revision)
+
+
+def publish_withheld(
+    uow: UnitOfWork,
+    vpd: str,
+    person_id: str,
+    key: str,
+    revision: int,
+    code: str,
+    cause: Mapping[str, Any] | None,
+    person_revision: int = 0,
+) -> None:
+    """Publish that a completion is withheld, and why. ``cause`` is the completion's own cause."""
+    event_cause = Cause(**cause) if cause else Cause("", "", 0)
+    withheld = events.CompletionWithheld(
+        vpd=vpd, cause=event_cause, person_id=person_id, key=key, revision=revision, code=code
+    )
+    uow.emit(withheld, person_id, key, revision, code, person_revision)

@@ -1,1 +1,0 @@
-"""Issues that need attention, in one form for all services."""

@@ -1,0 +1,168 @@
+"""Reads the rows of a text table with their line numbers and end offsets, in bounded memory.
+
+Python's ``csv`` reader parses the rows. It is fed line by line and never reads ahead, so the offset after each row is
+known and reading can resume there later.
+"""
+
+import csv
+from collections.abc import Iterator
+from typing import Any, BinaryIO, Final, Protocol
+
+import msgspec
+
+from shared.codes import LmsCode
+from shared.errors import FileRefusedError
+from shared.formats.parsing.code_pages import choose_code_page
+
+MAX_ROW_BYTES: Final = 512 * 1024
+"""Bytes of one row, over however many lines; more is a quotation mark that is never closed, or not such a file."""
+
+MAX_VALUE_CHARACTERS: Final = 64 * 1024
+"""Characters of one value."""
+
+_CHUNK_BYTES: Final = 64 * 1024
+_SAMPLE_BYTES: Final = 256 * 1024
+_BYTE_ORDER_MARK: Final = b"\xef\xbb\xbf"
+
+
+class TextFormat(Protocol):
+    """The encoding and dialect of a text table."""
+
+    @property
+    def encoding(self) -> str:
+        """What a file is in that is not UTF-8. With "utf-8", the code page is detected."""
+        ...
+
+    @property
+    def delimiter(self) -> str:
+        """The sign between two values."""
+        ...
+
+    @property
+    def quote(self) -> str:
+        """The sign around a value, doubled within it; empty when nothing is quoted."""
+        ...
+
+
+class Row(msgspec.Struct, frozen=True):
+    """One row that is not blank. ``line``: where it begins; ``last_line``, ``offset``: where the next may begin."""
+
+    line: int
+    last_line: int
+    offset: int
+    cells: list[str]
+
+
+class UnreadableFileError(FileRefusedError):
+    """The file is unreadable from ``line`` on. ``sentence`` gives the reason, defaulting to the code's meaning."""
+
+    def __init__(self, code: LmsCode, line: int, sentence: str = "") -> None:
+        super().__init__(code, sentence or code.meaning)
+        self.line = line
+
+
+def read_rows(file: BinaryIO, form: TextFormat, offset: int = 0, line: int = 0) -> Iterator[Row]:
+    """Yield the rows of ``file``, which must be positioned at ``offset``, after ``line`` lines.
+
+    A line ends with CR, LF or both. Raises UnreadableFileError (L001, L004).
+    """
+    position = _ReadPosition(offset, line)
+    rows = csv.reader(
+        _decode_lines(file, form.encoding, position), strict=True, skipinitialspace=True, **_dialect(form)
+    )
+    while True:
+        first_line = position.line + 1
+        position.row_bytes = 0
+        try:
+            cells = next(rows, None)
+        except UnicodeDecodeError:  # its text holds what stands in the file
+            raise UnreadableFileError(LmsCode.L001, position.line) from None
+        except csv.Error:
+            raise UnreadableFileError(LmsCode.L004, first_line) from None
+        if cells is None:
+            return
+        if position.row_bytes > MAX_VALUE_CHARACTERS and any(len(cell) > MAX_VALUE_CHARACTERS for cell in cells):
+            raise UnreadableFileError(LmsCode.L004, first_line)
+        if cells:
+            yield Row(first_line, position.line, position.offset, cells)
+
+
+def _dialect(form: TextFormat) -> dict[str, Any]:
+    if not form.quote:
+        return {"delimiter": form.delimiter, "quoting": csv.QUOTE_NONE}
+    return {"delimiter": form.delimiter, "quotechar": form.quote}
+
+
+class _ReadPosition:
+    """How far a file was read."""
+
+    __slots__ = ("line", "offset", "row_bytes")
+
+    def __init__(self, offset: int, line: int) -> None:
+        self.offset = offset
+        self.line = line
+        self.row_bytes = 0
+        """Of the row that is being read."""
+
+
+def _decode_lines(file: BinaryIO, encoding: str, position: _ReadPosition) -> Iterator[str]:
+    """Yield the decoded lines of a file to ``csv.reader``, which asks for the next only when a row goes on."""
+    codec = "utf-8"
+    for raw in _raw_lines(file):
+        if raw is None or position.row_bytes + len(raw) > MAX_ROW_BYTES:
+            raise csv.Error  # as for a quotation mark that is never closed, which it mostly is
+        size = len(raw)
+        content = raw if position.offset else raw.removeprefix(_BYTE_ORDER_MARK)
+        position.line += 1
+        position.offset += size
+        position.row_bytes += size
+        try:
+            text = content.decode(codec)
+        except UnicodeDecodeError:
+            if codec != "utf-8" or not (code_page := detect_code_page(file)):
+                raise
+            codec = code_page if encoding == "utf-8" else encoding
+            text = content.decode(codec)
+        yield text
+
+
+def detect_code_page(file: BinaryIO) -> str:
+    """Return the code page of the whole file, wherever reading stands; empty for ASCII and UTF-8.
+
+    If any line is UTF-8 beyond ASCII, a line that is not is damaged, and no sign of a code page.
+    """
+    position, sample = file.tell(), bytearray()
+    file.seek(0)
+    try:
+        for line in _raw_lines(file):
+            if line is None or line.isascii():
+                continue
+            if _is_utf_8(line):
+                return ""
+            if len(sample) < _SAMPLE_BYTES:
+                sample += line
+    finally:
+        file.seek(position)
+    return choose_code_page(bytes(sample)) if sample else ""
+
+
+def _is_utf_8(line: bytes) -> bool:
+    try:
+        line.decode()
+    except UnicodeDecodeError:
+        return False
+    return True
+
+
+def _raw_lines(file: BinaryIO) -> Iterator[bytes | None]:
+    """Yield lines with their ends; None for one that is too long for any row, and then no more."""
+    rest = b""
+    while chunk := file.read(_CHUNK_BYTES):
+        lines = (rest + chunk).splitlines(keepends=True)  # of bytes: at CR, LF and CR LF only
+        rest = lines.pop()  # it may go on, and a CR at its end may belong to an LF
+        yield from lines
+        if len(rest) > MAX_ROW_BYTES:
+            yield None
+            return
+    if rest:
+        yield rest

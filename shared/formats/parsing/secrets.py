@@ -1,0 +1,29 @@
+"""Reads secret files. Their contents never appear in messages or logs."""
+
+from pathlib import Path
+
+from shared.errors import ConfigurationError
+from shared.formats.parsing.text import NotTextError, read_text
+
+
+def read_key(path: Path) -> str:
+    """Return a file's whole text: a key, or several lines. Raises ConfigurationError when it cannot be read."""
+    try:
+        return read_text(path)
+    except OSError as error:
+        raise ConfigurationError(f"{path} cannot be read: {error.strerror}") from None
+    except NotTextError:
+        raise ConfigurationError(f"{path} is not text; save it as UTF-8") from None
+
+
+def read_secret(path: Path) -> str:
+    """Return the one line of a secret file, without blanks around it.
+
+    Raises ConfigurationError when it cannot be read, is empty or has several lines.
+    """
+    secret = read_key(path).strip()
+    if not secret:
+        raise ConfigurationError(f"{path} is empty: it must hold one line, and that is the secret")
+    if len(secret.splitlines()) > 1:
+        raise ConfigurationError(f"{path} must hold one line, and that is the secret")
+    return secret

@@ -1,0 +1,244 @@
+"""Opens an uploaded table in any common format: delimited text or a workbook."""
+
+import itertools
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from io import SEEK_END
+from typing import BinaryIO, Final
+
+from shared.codes import LmsCode
+from shared.common.atomic_files import MOST_BYTES
+from shared.formats.parsing.code_pages import CODE_PAGE_NAMES, WINDOWS
+from shared.formats.parsing.headings import HeadingMatch, Headings, column_letters
+from shared.formats.parsing.rows import Row, TextFormat, UnreadableFileError, detect_code_page, read_rows
+from shared.formats.parsing.utf16 import as_utf_8
+from shared.formats.parsing.workbooks import Sheet, is_workbook, read_sheets
+
+MAX_HEADING_SEARCH_ROWS: Final = 50
+"""Rows to search for the headings, because titles, dates and report names may come first."""
+
+_MAX_NAMED_COLUMNS: Final = 30
+_MAX_HEADING_CHARACTERS: Final = 40
+_DELIMITERS: Final = ",;\t|"
+_MAX_FOOTNOTE_CELLS: Final = 3
+"""Filled cells that a note below a table has at most."""
+_SUM: Final = re.compile(
+    r"(?:(?:grand |sub-?)?totals?|sum|count|(?:number of )?(?:rows|records|entries|people))\b[\s:=]*[\d.,]*"
+    r"|[\d,]+ (?:rows?|records?|entries|people)",
+    re.IGNORECASE,
+)
+_FOOTER: Final = re.compile(
+    r"(?:(?:report )?(?:generated|created|exported|printed|produced|run)|as) (?:on|at|by)\b.*"
+    r"|end of (?:report|file|list|data)\W*|`{3,}",
+    re.IGNORECASE,
+)
+_FIGURE: Final = re.compile(r"[\d.,\s]*")
+
+
+@dataclass(frozen=True, slots=True)
+class CsvFormat:
+    """How a text table is written."""
+
+    encoding: str = "utf-8"
+    delimiter: str = ","
+    quote: str = '"'
+
+
+class Table:
+    """A table whose headings were found. Blank rows and footnotes are skipped."""
+
+    def __init__(self, row: Row, heading_match: HeadingMatch, headings: Headings) -> None:
+        self.line: Final = row.line
+        """Of the headings."""
+        self.columns: Final[Mapping[str, int]] = heading_match.columns
+        self.width: Final = len(row.cells)
+        """Cells of a row. One that has another number is damaged."""
+        self._min_width = max(heading_match.columns.values()) + 1
+        self._head = row
+        self._blank_columns = {index for index, heading in enumerate(row.cells) if not heading.strip()}
+        """Columns without a heading in which no value has been seen."""
+
+    def rows(self, offset: int = 0, line: int = 0) -> Iterator[Row]:
+        """Yield the rows below the headings, or those from behind a row on."""
+        raise NotImplementedError
+
+    def scan(self) -> Iterator[Row]:
+        """Yield every row, and note for ``list_warnings`` which columns without a heading hold values."""
+        blank = self._blank_columns
+        for row in self.rows():
+            if blank and len(row.cells) == self.width:
+                blank -= {index for index in blank if row.cells[index].strip()}
+            yield row
+
+    def list_warnings(self) -> list[tuple[LmsCode, str]]:
+        """After ``scan``, return the code and the text of each thing that the file's sender should check."""
+        ignored = sorted(set(range(self.width)) - set(self.columns.values()) - self._blank_columns)
+        return [(LmsCode.L301, f"these columns are ignored: {self._name_columns(ignored)}")] if ignored else []
+
+    def _name_columns(self, indexes: Sequence[int]) -> str:
+        names = []
+        for index in indexes[:_MAX_NAMED_COLUMNS]:
+            heading = self._head.cells[index].strip()[:_MAX_HEADING_CHARACTERS]
+            names.append(f"{column_letters(index + 1)} ({repr(heading) if heading else 'no heading'})")
+        more = len(indexes) - len(names)
+        return ", ".join(names) + (f" and {more} more" if more else "")
+
+    def _repair_row(self, cells: list[str]) -> list[str] | None:
+        """Restore a row's width after a spreadsheet changed it. Return None for a blank row or a footnote."""
+        filled = [cell for cell in cells if cell and not cell.isspace()]
+        if not filled or (len(filled) <= _MAX_FOOTNOTE_CELLS and _is_footnote(filled)):
+            return None
+        if len(cells) > self.width and not "".join(cells[self.width :]).strip():
+            return cells[: self.width]
+        if self._min_width <= len(cells) < self.width:  # what is missing is none of ours
+            return cells + [""] * (self.width - len(cells))
+        return cells
+
+
+class _TextTable(Table):
+    def __init__(
+        self, file: BinaryIO, form: TextFormat, row: Row, heading_match: HeadingMatch, headings: Headings
+    ) -> None:
+        super().__init__(row, heading_match, headings)
+        self._file = file
+        self._form = form
+
+    def rows(self, offset: int = 0, line: int = 0) -> Iterator[Row]:
+        start, before = (offset, line) if offset else (self._head.offset, self._head.last_line)
+        self._file.seek(start)
+        width = self.width
+        middle, wide = width // 2, width > _MAX_FOOTNOTE_CELLS
+        for row in read_rows(self._file, self._form, start, before):
+            cells = row.cells
+            if len(cells) == width and cells[0] and cells[middle] and cells[-1] and wide:  # no note is so full
+                yield row
+            elif (repaired := self._repair_row(cells)) is not None:
+                yield row if repaired is cells else Row(row.line, row.last_line, row.offset, repaired)
+
+    def list_warnings(self) -> list[tuple[LmsCode, str]]:
+        code_page = detect_code_page(self._file) if self._form.encoding == "utf-8" else ""
+        if code_page in ("", WINDOWS):
+            return super().list_warnings()
+        text = f"the file is not UTF-8, and was read as Excel's {CODE_PAGE_NAMES[code_page]}"
+        return [*super().list_warnings(), (LmsCode.L302, text)]
+
+
+class _SheetTable(Table):
+    def __init__(self, sheet: Sheet, row: Row, heading_match: HeadingMatch, headings: Headings) -> None:
+        super().__init__(row, heading_match, headings)
+        self._sheet = sheet
+
+    def rows(self, offset: int = 0, line: int = 0) -> Iterator[Row]:
+        for row in self._sheet.rows(line if offset else self._head.last_line):
+            if (cells := self._repair_row(_pad(row.cells, self.width))) is not None:
+                for column, first_row, text in row.merged:
+                    if first_row > self.line:  # a heading that is merged downwards is no value
+                        cells[column] = text
+                yield Row(row.number, row.number, row.number, cells)
+
+
+def _pad(cells: list[str], width: int) -> list[str]:
+    return cells + [""] * (width - len(cells))
+
+
+def open_table(file: BinaryIO, headings: Headings, form: TextFormat) -> Table:
+    """Find the table in a file that is open at its start. ``form`` is the expected text format.
+
+    Raises UnreadableFileError naming what is missing; OSError propagates.
+    """
+    if file.seek(0, SEEK_END) > MOST_BYTES:
+        raise UnreadableFileError(LmsCode.L008, 1)
+    file.seek(0)
+    head = file.read(4)
+    file.seek(0)
+    if not head:
+        raise UnreadableFileError(LmsCode.L006, 1)
+    if is_workbook(head):
+        return _open_workbook_table(file, headings)
+    file = as_utf_8(file)
+    search = _HeadingSearch(headings)
+    for candidate in (
+        form,
+        *(CsvFormat(form.encoding, delimiter, form.quote) for delimiter in _DELIMITERS if delimiter != form.delimiter),
+    ):
+        file.seek(0)
+        if hit := search.find_in(read_rows(file, candidate)):
+            return _TextTable(file, candidate, *hit, headings)
+    raise search.to_error()
+
+
+def _open_workbook_table(file: BinaryIO, headings: Headings) -> Table:
+    search = _HeadingSearch(headings)
+    hits, others = [], {}
+    for number, sheet in enumerate(read_sheets(file), start=1):
+        rows = (Row(row.number, row.number, row.number, _pad(row.cells, sheet.width)) for row in sheet.rows())
+        if hit := search.find_in(rows):
+            hits.append(_SheetTable(sheet, *hit, headings))
+        else:
+            others[number] = sheet
+    with_data = [table for table in hits if next(table.rows(), None)]
+    if len(with_data) > 1:
+        message = "more than one sheet of the workbook holds such a table; save each as a file of its own"
+        raise UnreadableFileError(LmsCode.L007, 1, message)
+    if not hits:
+        raise search.to_error()
+    for number, sheet in others.items():
+        _refuse_near_miss(number, sheet, headings)
+    return (with_data or hits)[0]
+
+
+def _refuse_near_miss(number: int, sheet: Sheet, headings: Headings) -> None:
+    """A sheet with rows under all but one of the needed headings was meant to be read, and must not be dropped."""
+    for row in itertools.islice(sheet.rows(), MAX_HEADING_SEARCH_ROWS):
+        match = headings.find(row.cells)
+        if len(match.missing) <= 1 < len(match.columns) and next(sheet.rows(row.number), None):
+            message = (
+                f"visible sheet {number} holds nearly such a table ({match.error_message}); save it as a file of its "
+                "own"
+            )
+            raise UnreadableFileError(LmsCode.L002, row.number, f"{message}, or hide it")
+
+
+class _HeadingSearch:
+    """Searches for the heading row, and remembers the closest match."""
+
+    def __init__(self, headings: Headings) -> None:
+        self._headings = headings
+        self._best: tuple[int, int, HeadingMatch] | None = None
+        self._error: UnreadableFileError | None = None
+
+    def find_in(self, rows: Iterator[Row]) -> tuple[Row, HeadingMatch] | None:
+        """Return the heading row and its match, or None."""
+        try:
+            for row in itertools.islice(rows, MAX_HEADING_SEARCH_ROWS):
+                heading_match = self._headings.find(row.cells)
+                if heading_match.is_match:
+                    return row, heading_match
+                if self._best is None or len(heading_match.columns) > self._best[0]:
+                    self._best = (len(heading_match.columns), row.line, heading_match)
+        except UnreadableFileError as error:
+            self._error = self._error or error
+        return None
+
+    def to_error(self) -> UnreadableFileError:
+        """Return what is wrong with the table."""
+        if self._best and self._best[0]:
+            _, line, heading_match = self._best
+            return UnreadableFileError(LmsCode.L002, line, f"{LmsCode.L002.meaning}: {heading_match.error_message}")
+        if self._error:
+            return self._error
+        if self._best:
+            names = ", ".join(repr(heading.name) for heading in self._headings.wanted if heading.needed)
+            return UnreadableFileError(
+                LmsCode.L002, self._best[1], f"no row holds the headings that are needed ({names})"
+            )
+        return UnreadableFileError(LmsCode.L006, 1)
+
+
+def _is_footnote(filled: Sequence[str]) -> bool:
+    """Return whether the cells are only a total or a report footer."""
+    first = filled[0].strip()
+    if _SUM.fullmatch(first):
+        return all(_FIGURE.fullmatch(cell) for cell in filled[1:])
+    return bool(_FOOTER.fullmatch(first))

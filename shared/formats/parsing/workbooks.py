@@ -1,0 +1,154 @@
+"""The sheets of a workbook as rows of text, compressed in memory so that reading can resume at any row."""
+
+import io
+import os
+import threading
+import zipfile
+import zlib
+from collections.abc import Iterator
+from typing import BinaryIO, Final
+from xml.parsers.expat import ExpatError
+
+import msgspec
+
+from shared.codes import LmsCode
+from shared.formats.parsing.rows import UnreadableFileError
+from shared.formats.parsing.xlsx.cells import SheetHandler, SheetRow
+from shared.formats.parsing.xlsx.package import Package
+from shared.formats.parsing.xlsx.values import ValueConverter
+
+MAX_FILE_BYTES: Final = 32 * 1024 * 1024
+"""The maximum file size."""
+MAX_UNPACKED_BYTES: Final = 256 * 1024 * 1024
+"""Bytes of the parts that are read."""
+MAX_TEXT_BYTES: Final = 128 * 1024 * 1024
+"""Of all cells together. A shared string counts each time that it is used."""
+
+_CACHE_BYTES: Final = 32 * 1024 * 1024
+_CACHE_WORKBOOKS: Final = 16
+_BLOCK_BYTES: Final = 64 * 1024
+_ZIP_SIGNATURE: Final = b"PK\x03\x04"
+_OLE_SIGNATURE: Final = b"\xd0\xcf\x11\xe0"
+"""File signatures: current workbooks, and legacy or password-protected ones."""
+_DAMAGED: Final = (zipfile.BadZipFile, zlib.error, ExpatError, RuntimeError, EOFError, ValueError, LookupError, OSError)
+"""Raised for bad content. OSError is no disk fault here: the file is in memory by then."""
+
+_ENCODER: Final = msgspec.json.Encoder()
+_DECODER: Final = msgspec.json.Decoder(SheetRow)
+
+
+def is_workbook(head: bytes) -> bool:
+    """Tell by its first bytes whether a file is one."""
+    return head.startswith((_ZIP_SIGNATURE, _OLE_SIGNATURE))
+
+
+class Sheet:
+    """The rows of a sheet that are not blank, in compressed blocks. ``width``: columns up to the last one in use."""
+
+    def __init__(self, max_text_bytes: int) -> None:
+        self.width = 0
+        self.text_bytes = 0
+        self._max_text_bytes = max_text_bytes
+        self._blocks: list[tuple[int, bytes]] = []
+        """Each with the number of its last row."""
+        self._pending = bytearray()
+        self._last_number = 0
+
+    @property
+    def stored_bytes(self) -> int:
+        """The memory that the rows take."""
+        return sum(len(block) for _, block in self._blocks)
+
+    def add(self, row: SheetRow) -> None:
+        """Append a row. Raises UnreadableFileError (L008)."""
+        if self.text_bytes + len(self._pending) > self._max_text_bytes:
+            raise UnreadableFileError(LmsCode.L008, row.number)
+        _ENCODER.encode_into(row, self._pending, -1)
+        self._pending += b"\n"
+        self._last_number = row.number
+        if len(self._pending) >= _BLOCK_BYTES:
+            self.flush()
+
+    def flush(self) -> None:
+        """Make the rows that were added readable."""
+        self._blocks.append((self._last_number, zlib.compress(self._pending, 1)))
+        self.text_bytes += len(self._pending)
+        self._pending.clear()
+
+    def rows(self, after: int = 0) -> Iterator[SheetRow]:
+        """Yield the rows below row ``after``. They may have fewer cells than ``width``."""
+        for last_number, block in self._blocks:
+            if last_number > after:
+                yield from (row for row in _DECODER.decode_lines(zlib.decompress(block)) if row.number > after)
+
+
+_cache: Final[dict[tuple[int, ...], tuple[Sheet, ...]]] = {}
+"""Workbooks that were read last, the newest at the end: files are split in turns, and opened again for each."""
+_unpack_lock: Final = threading.Lock()
+"""Only one workbook is unpacked at a time, so that the peaks of two do not add up."""
+
+
+def read_sheets(file: BinaryIO) -> tuple[Sheet, ...]:
+    """Return the visible sheets. Raises UnreadableFileError (L007, L008); OSError propagates."""
+    identity = _identify(file)
+    if sheets := _cache.get(identity):  # without waiting for another workbook to be unpacked
+        return sheets
+    with _unpack_lock:
+        file.seek(0)
+        sheets = _cache.get(identity) or _read_book(file.read(MAX_FILE_BYTES + 1))
+        if identity:
+            _trim_cache()
+            _cache[identity] = sheets
+        return sheets
+
+
+def _trim_cache() -> None:
+    while (
+        len(_cache) >= _CACHE_WORKBOOKS
+        or sum(sheet.stored_bytes for sheets in _cache.values() for sheet in sheets) > _CACHE_BYTES
+    ):
+        del _cache[next(iter(_cache))]
+
+
+def _identify(file: BinaryIO) -> tuple[int, ...]:
+    """Return what distinguishes a file from others and from its earlier versions; nothing for one in memory."""
+    try:
+        stat = os.fstat(file.fileno())
+    except io.UnsupportedOperation:
+        return ()
+    return stat.st_dev, stat.st_ino, stat.st_size, stat.st_mtime_ns, stat.st_ctime_ns
+
+
+def _read_book(content: bytes) -> tuple[Sheet, ...]:
+    if len(content) > MAX_FILE_BYTES:
+        raise UnreadableFileError(LmsCode.L008, 1, f"the workbook has more than {MAX_FILE_BYTES >> 20} MiB")
+    if content.startswith(_OLE_SIGNATURE):
+        message = "this is an old workbook (.xls), or one with a password; save it as .xlsx without one"
+        raise UnreadableFileError(LmsCode.L007, 1, message)
+    try:
+        with zipfile.ZipFile(io.BytesIO(content)) as archive:
+            package = Package(archive, MAX_UNPACKED_BYTES)
+            contents = package.read_contents()
+            converter = ValueConverter(package, contents, MAX_TEXT_BYTES)
+            sheets: list[Sheet] = []
+            bytes_left = MAX_TEXT_BYTES
+            for part in contents.visible_sheets:
+                sheets.append(_read_sheet(package, part, converter, bytes_left))
+                bytes_left -= sheets[-1].text_bytes
+            return tuple(sheets)
+    except _DAMAGED:
+        raise UnreadableFileError(LmsCode.L007, 1) from None
+
+
+def _read_sheet(package: Package, part: str, converter: ValueConverter, max_text_bytes: int) -> Sheet:
+    sheet = Sheet(max_text_bytes)
+    handler = SheetHandler(converter, sheet.add)
+    package.parse(part, handler)
+    sheet.flush()
+    if handler.has_merges:
+        unmarked, sheet = sheet, Sheet(max_text_bytes)
+        for row in handler.mark_merges(unmarked.rows()):
+            sheet.add(row)
+        sheet.flush()
+    sheet.width = handler.width
+    return sheet

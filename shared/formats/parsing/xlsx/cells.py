@@ -1,0 +1,161 @@
+"""The rows and the merged cells of one sheet, from its XML."""
+
+import re
+from array import array
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator
+from functools import cache
+from typing import Final
+
+import msgspec
+
+from shared.codes import LmsCode
+from shared.formats.parsing.cell_errors import MERGED, NO_RESULT
+from shared.formats.parsing.rows import UnreadableFileError
+from shared.formats.parsing.xlsx.package import Attributes
+from shared.formats.parsing.xlsx.values import RichTextHandler, ValueConverter
+
+MAX_ROWS: Final = 250_000
+"""Of a sheet, blank ones among them."""
+MAX_CELLS: Final = 3_000_000
+"""From A1 to the last row and column that hold a value. Formats may reach further."""
+
+_COLUMN: Final = re.compile(r"[A-Z]{1,3}")
+_RANGE: Final = re.compile(r"([A-Z]{1,3})([0-9]{1,7}):([A-Z]{1,3})([0-9]{1,7})")
+
+
+class SheetRow(msgspec.Struct, array_like=True, gc=False):
+    """A row that is not blank, with its number as the spreadsheet shows it."""
+
+    number: int
+    cells: list[str]
+    merged: tuple[tuple[int, int, str], ...] = ()
+    """Cells that a merge covers: the index of the column, the first row of the merge, and the text to read there."""
+
+
+class SheetHandler(RichTextHandler):
+    """Passes on each row of a sheet as it ends. Raises UnreadableFileError (L008) at the first cell beyond a limit."""
+
+    def __init__(self, converter: ValueConverter, on_row: Callable[[SheetRow], None]) -> None:
+        super().__init__()
+        self.width = 0
+        self._converter = converter
+        self._on_row = on_row
+        self._in_data = False
+        self._row = self._last_filled_row = self._column = self._merged_cells = 0
+        self._cells: list[str] = []
+        self._cell: Attributes = {}
+        self._value = ""
+        self._has_formula = False
+        self._merges: dict[int, array[int]] = defaultdict(lambda: array("I"))
+        """Left column, right column and last row of each merge, by its first row."""
+
+    def start(self, name: str, attributes: Attributes) -> None:
+        """Note where a row or a cell is. One that does not name its place follows the one before."""
+        if name == "c":
+            self._cell, self._value, self._has_formula = attributes, "", False
+        elif name == "row" and self._in_data:  # drawings have rows too
+            self._row, self._column = int(attributes.get("r") or self._row + 1), 0
+        elif name == "rPh":
+            super().start(name, attributes)
+        elif name == "sheetData":
+            self._in_data = True
+        elif name == "mergeCell":
+            self._add_merge(attributes.get("ref", ""))
+
+    def end(self, name: str) -> None:
+        """Collect a value, a cell or a row."""
+        if not self._in_data:
+            return
+        if name == "c":
+            self._add_cell()
+        elif name == "v":
+            self._value = "".join(self.text)
+        elif name == "row":
+            self._finish_row()
+        elif name == "f":
+            self._has_formula = True
+        elif name == "sheetData":
+            self._in_data = False
+        else:
+            super().end(name)
+
+    @property
+    def has_merges(self) -> bool:
+        """Whether any cells of the table are merged."""
+        return bool(self._merges)
+
+    def mark_merges(self, rows: Iterable[SheetRow]) -> Iterator[SheetRow]:
+        """Yield the rows with what their merged cells show. A sheet lists its merges only after its rows."""
+        covering: dict[int, tuple[int, int, str]] = {}
+        for row in rows:
+            covering = {column: merge for column, merge in covering.items() if merge[1] >= row.number}
+            ranges = iter(self._merges.get(row.number, ()))
+            for left, right, bottom in zip(ranges, ranges, ranges, strict=True):
+                if left < len(row.cells) and row.cells[left].strip():
+                    covering[left] = (row.number, bottom, row.cells[left])
+                    covering |= dict.fromkeys(range(left + 1, right + 1), (row.number, bottom, MERGED))
+            row.merged = tuple((column, top, text) for column, (top, _, text) in covering.items())
+            yield row
+
+    def _add_cell(self) -> None:
+        cell, cells = self._cell, self._cells
+        reference = cell.get("r")
+        column = self._column = _number_column(reference.rstrip("0123456789")) if reference else self._column + 1
+        if self.runs:
+            text = self.take_string()
+        elif self._value:
+            text = self._converter.convert(self._value, cell.get("t", "n"), cell.get("s", "0"))
+        else:  # a formula whose result is the empty text has the type "str"
+            text = NO_RESULT if self._has_formula and cell.get("t") != "str" else ""
+        if not text:
+            return
+        if column > self.width:
+            self.width = column
+            self._check_limits()
+        if column <= len(cells):
+            cells[column - 1] = text
+            return
+        if column > len(cells) + 1:
+            cells += [""] * (column - 1 - len(cells))
+        cells.append(text)
+
+    def _finish_row(self) -> None:
+        cells, self._cells = self._cells, []
+        if not cells:
+            return
+        self._check_limits()
+        if self._row <= self._last_filled_row:
+            raise ValueError("rows are out of order")
+        self._last_filled_row = self._row
+        if not all(not cell or cell.isspace() for cell in cells):
+            self._on_row(SheetRow(self._row, cells))
+
+    def _check_limits(self) -> None:
+        if self._row > MAX_ROWS:
+            raise UnreadableFileError(LmsCode.L008, MAX_ROWS + 1, f"a sheet has more than {MAX_ROWS:,} rows")
+        if self._row * self.width > MAX_CELLS:
+            raise UnreadableFileError(LmsCode.L008, 1, "a sheet has data far from its table; take them out")
+
+    def _add_merge(self, cells: str) -> None:
+        match = _RANGE.fullmatch(cells)
+        if match is None:  # a single cell
+            return
+        left, right = _number_column(match[1]), min(_number_column(match[3]), self.width)
+        top, bottom = int(match[2]), int(match[4])
+        if left <= right and top <= min(bottom, self._last_filled_row):
+            self._merged_cells += right - left + 1
+            if self._merged_cells > MAX_CELLS:
+                raise ValueError("merges overlap")
+            self._merges[top].extend((left - 1, right - 1, bottom))
+
+
+@cache
+def _number_column(letters: str) -> int:
+    """Return the number of a column, from 1. Raises ValueError."""
+    if not _COLUMN.fullmatch(letters):
+        raise ValueError("not the name of a cell")
+    number = 0
+    for letter in letters:
+        number = number * 26 + ord(letter) - ord("A") + 1
+    return number

@@ -1,0 +1,158 @@
+"""The ZIP package of a workbook: its XML parts as streams, and where its sheets, strings and styles are."""
+
+import posixpath
+import zipfile
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from typing import Final
+from xml.parsers import expat
+
+from shared.codes import LmsCode
+from shared.formats.parsing.rows import UnreadableFileError
+
+_MAIN_PART: Final = "xl/workbook.xml"
+_CHUNK_BYTES: Final = 256 * 1024
+_MAX_TAG_BYTES: Final = 4 * 1024 * 1024
+_MAX_DEPTH: Final = 64
+_MAX_ELEMENT_NAMES: Final = 2_000
+_MAX_LISTED_ELEMENTS: Final = 70_000
+"""Sheets, relationships or styles. Excel allows 65,490 styles."""
+
+Attributes = dict[str, str]
+
+
+class PartHandler:
+    """Receives the elements of an XML part, by their names without a prefix."""
+
+    def __init__(self) -> None:
+        self.text: list[str] = []
+        """Character data since the last start tag."""
+
+    def start(self, name: str, attributes: Attributes) -> None:
+        """Handle a start tag."""
+
+    def end(self, name: str) -> None:
+        """Handle an end tag."""
+
+
+@dataclass(frozen=True, slots=True)
+class Contents:
+    """The parts of a workbook. A part that it lacks has an empty name."""
+
+    visible_sheets: tuple[str, ...]
+    strings: str
+    styles: str
+    counts_from_1904: bool
+
+
+class Package:
+    """An open workbook. Malformed content raises ValueError, KeyError, ExpatError or an error of ``zipfile``."""
+
+    def __init__(self, archive: zipfile.ZipFile, max_unpacked_bytes: int) -> None:
+        self._archive = archive
+        self._names = {name.lower().replace("\\", "/"): name for name in archive.namelist()}
+        self._bytes_left = max_unpacked_bytes
+
+    def read_contents(self) -> Contents:
+        """Find the parts through the workbook's relationships: their names are up to the program that saved it."""
+        if _MAIN_PART not in self._names:
+            message = "this is no workbook of Excel (.xlsx); save it as one, or as CSV UTF-8"
+            raise UnreadableFileError(LmsCode.L007, 1, message)
+        by_id, by_type = {}, {}
+        for _, _, link in self.list_elements("xl/_rels/workbook.xml.rels", {"Relationship"}):
+            part = posixpath.normpath(posixpath.join("/xl", link["Target"])).lstrip("/")
+            by_id[link["Id"]] = by_type[link["Type"].rpartition("/")[2]] = part
+        sheets, counts_from_1904 = [], False
+        for _, name, attributes in self.list_elements(_MAIN_PART, {"sheet", "workbookPr"}):
+            if name == "workbookPr":
+                counts_from_1904 |= attributes.get("date1904") in ("1", "true")
+            elif attributes.get("state", "visible") == "visible":
+                sheets += [by_id[value] for key, value in attributes.items() if key.endswith(":id") and value]
+        strings, styles = (by_type.get(kind, f"xl/{kind}.xml") for kind in ("sharedStrings", "styles"))
+        return Contents(tuple(sheets), self._name_if_present(strings), self._name_if_present(styles), counts_from_1904)
+
+    def list_elements(self, part: str, names: set[str]) -> list[tuple[str, str, Attributes]]:
+        """Return the parent's name, the name and the attributes of each element with one of these names."""
+        collector = _ElementCollector(names)
+        self.parse(part, collector)
+        return collector.elements
+
+    def parse(self, part: str, handler: PartHandler) -> None:
+        """Stream a part through a handler."""
+        parser = _create_parser(handler.start, handler.end, handler.text)
+        fed_bytes = 0
+        for chunk in self._read_chunks(part):
+            parser.Parse(chunk, False)
+            fed_bytes += len(chunk)
+            if fed_bytes - parser.CurrentByteIndex > _MAX_TAG_BYTES or sum(map(len, handler.text)) > _MAX_TAG_BYTES:
+                raise ValueError("a tag or a text without end")
+        parser.Parse(b"", True)
+
+    def _read_chunks(self, part: str) -> Iterator[bytes]:
+        with self._archive.open(self._names[part.lower()]) as file:
+            while chunk := file.read(_CHUNK_BYTES):  # counted here: the sizes in the ZIP directory need not be true
+                self._bytes_left -= len(chunk)
+                if self._bytes_left < 0:
+                    raise UnreadableFileError(LmsCode.L008, 1)
+                yield chunk
+
+    def _name_if_present(self, part: str) -> str:
+        return part if part.lower() in self._names else ""
+
+
+class _ElementCollector(PartHandler):
+    def __init__(self, names: set[str]) -> None:
+        super().__init__()
+        self._names = names
+        self._open = [""]
+        self.elements: list[tuple[str, str, Attributes]] = []
+
+    def start(self, name: str, attributes: Attributes) -> None:
+        if name in self._names:
+            self.elements.append((self._open[-1], name, attributes))
+            if len(self.elements) > 2 * _MAX_LISTED_ELEMENTS:
+                raise UnreadableFileError(LmsCode.L008, 1)
+        self._open.append(name)
+
+    def end(self, name: str) -> None:
+        del name
+        self._open.pop()
+
+
+class _LocalNames(dict[str, str]):
+    """Element names without their prefix: ``c`` for ``x:c``."""
+
+    def __missing__(self, name: str) -> str:
+        if len(self) > _MAX_ELEMENT_NAMES:
+            raise ValueError("more kinds of element than a workbook has")
+        self[name] = name.rpartition(":")[2]
+        return self[name]
+
+
+def _create_parser(
+    on_start: Callable[[str, Attributes], None], on_end: Callable[[str], None], text: list[str]
+) -> expat.XMLParserType:
+    local_names, depth = _LocalNames(), 0
+
+    def start(name: str, attributes: Attributes) -> None:
+        nonlocal depth
+        depth += 1
+        if depth > _MAX_DEPTH:
+            raise ValueError("nested too deeply")
+        text.clear()
+        on_start(local_names[name], attributes)
+
+    def end(name: str) -> None:
+        nonlocal depth
+        depth -= 1
+        on_end(local_names[name])
+
+    def refuse_doctype(*_: object) -> None:
+        raise ValueError("a workbook has no document type, whose entities could expand without limit")
+
+    parser = expat.ParserCreate()
+    parser.buffer_text = True
+    parser.StartElementHandler, parser.EndElementHandler = start, end
+    parser.CharacterDataHandler = text.append
+    parser.StartDoctypeDeclHandler = refuse_doctype
+    return parser

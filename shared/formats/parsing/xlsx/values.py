@@ -1,0 +1,131 @@
+"""Cell values as the text that a program would write into a CSV file."""
+
+import re
+from array import array
+from datetime import datetime, time
+from typing import Final
+
+from shared.codes import LmsCode
+from shared.formats.parsing.cell_errors import CELL_ERROR, NO_RESULT
+from shared.formats.parsing.dates import EXCEL_EPOCH, convert_serial
+from shared.formats.parsing.rows import UnreadableFileError
+from shared.formats.parsing.xlsx.package import Attributes, Contents, Package, PartHandler
+
+_MAX_EXACT_NUMBER: Final = 10**15
+"""Spreadsheets keep fifteen digits of a number."""
+_EPOCH_1904: Final = datetime(1904, 1, 1)  # noqa: DTZ001 - the zone is the reader's
+_FIRST_MARCH_1900: Final = 61
+"""Excel counts a 29 February 1900, so earlier serials are a day behind."""
+_BUILT_IN_DATE_FORMATS: Final = frozenset(map(str, (*range(14, 23), *range(27, 37), 45, 47, *range(50, 59))))
+_FORMAT_LITERALS: Final = re.compile(r'"[^"]*"|[\\_*].|\[[^\]]*\]')
+_DATE_LETTERS: Final = re.compile(r"[dmyhs]", re.IGNORECASE)
+_ESCAPE: Final = re.compile(r"_x((?![Dd][89A-Fa-f])[0-9A-Fa-f]{4})_")
+"""How a workbook writes characters that XML cannot carry. Half of a surrogate pair stays as it is written."""
+
+
+class RichTextHandler(PartHandler):
+    """Collects a string from its runs of formatted text, without phonetic hints."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.runs: list[str] = []
+        self._runs_before_hint = 0
+
+    def start(self, name: str, attributes: Attributes) -> None:
+        """Note where a phonetic hint begins."""
+        del attributes
+        if name == "rPh":
+            self._runs_before_hint = len(self.runs)
+
+    def end(self, name: str) -> None:
+        """Keep a run of text, or drop those of a hint."""
+        if name == "t":
+            self.runs.append("".join(self.text))
+        elif name == "rPh":
+            del self.runs[self._runs_before_hint :]
+
+    def take_string(self) -> str:
+        """Return the string that was collected, and start the next."""
+        string = "".join(self.runs)
+        self.runs.clear()
+        return _ESCAPE.sub(lambda escape: chr(int(escape[1], 16)), string) if "_x" in string else string
+
+
+class SharedStrings(RichTextHandler):
+    """The workbook's table of strings in one buffer: as Python objects they would take five times the memory."""
+
+    def __init__(self, max_bytes: int) -> None:
+        super().__init__()
+        self._max_bytes = max_bytes
+        self._buffer = bytearray()
+        self._offsets = array("I", [0])
+
+    def end(self, name: str) -> None:
+        """Store a string when its element ends."""
+        if name != "si":
+            super().end(name)
+            return
+        self._buffer += self.take_string().encode()
+        self._offsets.append(len(self._buffer))
+        if len(self._buffer) + len(self._offsets) * self._offsets.itemsize > self._max_bytes:
+            raise UnreadableFileError(LmsCode.L008, 1)
+
+    def get(self, index: int) -> str:
+        """Return a string. Raises IndexError."""
+        if index < 0:
+            raise IndexError(index)
+        return self._buffer[self._offsets[index] : self._offsets[index + 1]].decode()
+
+
+class ValueConverter:
+    """Turns the stored values of one workbook's cells into text."""
+
+    def __init__(self, package: Package, contents: Contents, max_text_bytes: int) -> None:
+        self._strings = SharedStrings(max_text_bytes)
+        if contents.strings:
+            package.parse(contents.strings, self._strings)
+        self._date_styles = _find_date_styles(package, contents.styles) if contents.styles else set()
+        self._counts_from_1904 = contents.counts_from_1904
+
+    def convert(self, value: str, cell_type: str, style: str) -> str:
+        """Return the text of a value that is not empty. Raises ValueError and IndexError."""
+        if cell_type == "s":
+            return self._strings.get(int(value))
+        if cell_type == "e":
+            return value if CELL_ERROR.fullmatch(value) else NO_RESULT
+        if cell_type == "b":
+            return "no" if value.strip() in ("0", "false") else "yes"
+        return self._convert_number(value, style) if cell_type == "n" else value
+
+    def _convert_number(self, value: str, style: str) -> str:
+        try:
+            number = float(value)
+        except ValueError:  # some programs write text without saying so
+            return value
+        if style in self._date_styles and (timestamp := self._convert_date(number)):
+            return timestamp
+        return str(int(number)) if number.is_integer() and abs(number) < _MAX_EXACT_NUMBER else str(number)
+
+    def _convert_date(self, serial: float) -> str:
+        """Return a date, a time or both in ISO 8601; empty for a number outside the calendar."""
+        if self._counts_from_1904:
+            timestamp = convert_serial(serial, _EPOCH_1904)
+        else:
+            timestamp = convert_serial(serial + (0 <= serial < _FIRST_MARCH_1900 - 1), EXCEL_EPOCH)
+        if timestamp is None:
+            return ""
+        if serial < 1:
+            return timestamp.time().isoformat()
+        return (timestamp.date() if timestamp.time() == time() else timestamp).isoformat()
+
+
+def _find_date_styles(package: Package, part: str) -> set[str]:
+    """Return the numbers of the cell styles that show a number as a date or time."""
+    elements = package.list_elements(part, {"numFmt", "xf"})
+    is_date = dict.fromkeys(_BUILT_IN_DATE_FORMATS, True)
+    for parent, _, attributes in elements:
+        if parent == "numFmts":
+            code = _FORMAT_LITERALS.sub("", attributes.get("formatCode", ""))
+            is_date[attributes["numFmtId"]] = _DATE_LETTERS.search(code) is not None
+    styles = (attributes for parent, _, attributes in elements if parent == "cellXfs")
+    return {str(number) for number, style in enumerate(styles) if is_date.get(style.get("numFmtId", "0"))}

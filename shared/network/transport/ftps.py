@@ -1,0 +1,186 @@
+"""FTP over explicit TLS (RFC 4217): the server's certificate is verified, and nothing ever travels in the clear.
+
+Made of the standard library's ``ftplib``, in a thread.
+"""
+
+import ftplib
+import ssl
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager, suppress
+from pathlib import Path
+from typing import Final, TypeVar
+
+from shared.common.config_types.connections import Connection
+from shared.errors import (
+    TransportFolderError,
+    TransportRefusedError,
+    TransportUnavailableError,
+    TransportUntrustedError,
+)
+from shared.formats.parsing.secrets import read_secret
+from shared.network.tls import create_ssl_context, describe_failure
+from shared.network.transport.blocking_calls import BlockingCallRunner
+from shared.network.transport.ftp_client import DataSocket, FtpClient, to_wire
+from shared.network.transport.local import open_local_file, read_block
+from shared.network.transport.port import BLOCK_BYTES, Entry, NameFilter, Session, Sink
+
+_NO_ACCESS_REPLIES: Final = ("550", "553")
+"""Reply codes for a missing or forbidden file or folder."""
+
+T = TypeVar("T")
+
+
+class FtpsRemote:
+    """A folder tree on an FTP server that speaks TLS."""
+
+    def __init__(self, connection: Connection) -> None:
+        """Check certificates and password. Raises ConfigurationError."""
+        self._connection = connection
+        self._password()
+        self._context()
+
+    def open(self) -> AbstractAsyncContextManager[Session]:
+        """Connect."""
+        return self._open_session()
+
+    @asynccontextmanager
+    async def _open_session(self) -> AsyncIterator[Session]:
+        settings = self._connection
+        ftp = FtpClient(self._context(), settings.timeout_seconds)
+        runner = BlockingCallRunner(ftp.hang_up, ftp.close)
+        try:
+            password = self._password()
+            with _translate_login_errors(settings.address):
+                # Each step has the socket's deadline; all of them together may take a few such.
+                await runner.run(4 * settings.timeout_seconds, lambda: ftp.connect_and_login(settings, password))
+            yield FtpsSession(settings, ftp, runner)
+            with suppress(*ftplib.all_errors):
+                await runner.run(min(settings.timeout_seconds, 5), ftp.quit)
+        finally:
+            runner.close()
+
+    def _password(self) -> str:
+        return read_secret(self._connection.password_file or Path())  # never the latter: the settings see to it
+
+    def _context(self) -> ssl.SSLContext:
+        file = self._connection.ca_file
+        context = create_ssl_context(file)
+        context.minimum_version = ssl.TLSVersion.TLSv1_2
+        context.sslsocket_class = DataSocket
+        if file is not None:
+            context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # the file may hold the server's own certificate
+        return context
+
+
+class FtpsSession:
+    """One control connection, logged in."""
+
+    def __init__(self, connection: Connection, ftp: FtpClient, runner: BlockingCallRunner) -> None:
+        self._address = connection.address
+        self._transfer_timeout = connection.transfer_seconds
+        self._ftp = ftp
+        self._runner = runner
+
+    async def entries(self, folder: str, wanted: NameFilter) -> list[Entry]:
+        """List by MLSD, or by asking for each wanted name's size and time where the server does not have that."""
+        return await self._run(folder, lambda: self._ftp.entries(wanted, f"{self._address}: folder '{folder}'"))
+
+    async def find(self, folder: str, name: str) -> Entry | None:
+        """Ask for size and time."""
+        return await self._run(folder, lambda: self._ftp.find(name))
+
+    async def fetch(self, folder: str, name: str, sink: Sink) -> None:
+        """Retrieve (RETR)."""
+        await self._run(folder, lambda: self._ftp.retrbinary(f"RETR {to_wire(name)}", sink, BLOCK_BYTES))
+
+    async def put(self, folder: str, name: str, path: Path) -> None:
+        """Store (STOR)."""
+        with open_local_file(path) as local:
+            source = _BlockReader(lambda: read_block(local))
+
+            def store() -> None:
+                try:
+                    self._ftp.storbinary(f"STOR {to_wire(name)}", source, BLOCK_BYTES)
+                except (TimeoutError, ftplib.Error):
+                    raise
+                except OSError:
+                    # The server closed the data connection and gives the reason on the control connection. Read it, or
+                    # it would be taken as the next command's reply.
+                    with suppress(*ftplib.all_errors):
+                        self._ftp.voidresp()
+                    raise
+
+            await self._run(folder, store)
+
+    async def rename(self, folder: str, name: str, to: str) -> None:
+        """Rename (RNFR, RNTO)."""
+        await self._run(folder, lambda: self._ftp.rename(to_wire(name), to_wire(to)))
+
+    async def remove(self, folder: str, name: str) -> None:
+        """Delete (DELE). A refusal counts only when the file is still there."""
+
+        def remove() -> None:
+            try:
+                self._ftp.delete(to_wire(name))
+            except ftplib.error_perm:
+                if self._ftp.find(name) is not None:
+                    raise
+
+        await self._run(folder, remove)
+
+    async def _run(self, folder: str, call: Callable[[], T]) -> T:
+        def in_folder() -> T:
+            self._ftp.change_folder(folder)
+            return call()
+
+        with _translate_errors(self._address, folder):
+            return await self._runner.run(self._transfer_timeout, in_folder)
+
+
+class _BlockReader:
+    """What ``storbinary`` takes for a file."""
+
+    def __init__(self, read: Callable[[], bytes]) -> None:
+        self._read = read
+
+    def read(self, _size: int = -1, /) -> bytes:
+        """Return the next block, whatever its size; empty at the end."""
+        return self._read()
+
+
+@contextmanager
+def _translate_login_errors(address: str) -> Iterator[None]:
+    """Translate login failures into unavailable, refused or untrusted errors.
+
+    The server's own text is not quoted, as it may contain anything.
+    """
+    try:
+        yield
+    except ssl.SSLCertVerificationError as error:
+        raise TransportUntrustedError(
+            f"{address}: {describe_failure(error)}; check 'host' and 'ca_file' with its owner"
+        ) from None
+    except ftplib.error_perm:
+        raise TransportRefusedError(
+            f"{address}: the server refuses our login; check 'user' and the password with its owner"
+        ) from None
+    except (ftplib.Error, OSError, EOFError) as error:  # among them TimeoutError and ssl.SSLError
+        raise TransportUnavailableError(f"{address}: no connection ({type(error).__name__})") from None
+
+
+@contextmanager
+def _translate_errors(address: str, folder: str) -> Iterator[None]:
+    try:
+        yield
+    except ftplib.Error as error:
+        answer = str(error)[:3]
+        if answer in _NO_ACCESS_REPLIES:
+            raise TransportFolderError(
+                f"{address}: folder '{folder}' or a file in it is not there, or our login may not do this there "
+                f"(answer {answer})"
+            ) from None
+        raise TransportUnavailableError(
+            f"{address}: the server could not do what was asked; its disk may be full (answer {answer})"
+        ) from None
+    except (OSError, EOFError) as error:  # among them TimeoutError and ssl.SSLError
+        raise TransportUnavailableError(f"{address}: the connection broke off ({type(error).__name__})") from None

@@ -1,0 +1,1 @@
+"""What every service is built on: its runtime, routing, scheduler and republishing."""

@@ -1,0 +1,175 @@
+"""Runs scheduled steps, each once, on whichever replica claims it first.
+
+Due runs are rows in a table, so a poll with nothing due costs one query for all trusts. A running step holds an
+advisory lock, and the transaction that holds the lock commits "done". A replica that crashes or loses its connection
+therefore releases the step without marking it done, and another takes over.
+"""
+
+import asyncio
+import itertools
+import time
+from collections.abc import Mapping, Sequence
+from datetime import date, datetime
+from typing import Any, Final
+
+import structlog
+from sqlalchemy import MetaData
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from shared.common.transient_errors import get_error_code, is_transient
+from shared.config import TrustConfig
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import DecisionError
+from shared.platform.scheduler.history import RunHistory
+from shared.platform.scheduler.planner import RunPlanner
+from shared.platform.scheduler.schedule import Occurrence, Step, compute_due_at, compute_retry_delay, is_late
+from shared.platform.scheduler.store import AnyRow, AttemptResult, StepKey
+from shared.platform.scheduler.tasks import ScheduledTask, StepRun
+
+JOB: Final = "nights"
+
+STEP_TIMEOUT_SECONDS: Final = 150
+"""A step that takes longer is cancelled and retried, and resumes where it stopped."""
+
+MAX_PASS_SECONDS: Final = 30
+"""No further step is started after this long, so that the liveness check sees progress."""
+
+log = structlog.get_logger(__name__)
+
+
+class Scheduler:
+    """Runs one service's scheduled steps for all its trusts."""
+
+    def __init__(
+        self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], tasks: Sequence[ScheduledTask], metadata: MetaData
+    ) -> None:
+        """Take the tables from ``metadata``, the service's own."""
+        self._work = work
+        self._steps: dict[StepKey, Step] = {}
+        self._tasks: dict[StepKey, ScheduledTask] = {}
+        for trust, task in itertools.product(trusts, tasks):
+            if (step := task.when(trust)) is not None:
+                self._steps[trust.vpd, step.name] = step
+                self._tasks[trust.vpd, step.name] = task
+        self.history = RunHistory(work.service, metadata, self._steps, work.clock)
+        self._store = self.history.store
+        self._planner = RunPlanner(self._store, self._steps)
+        self._planned_on: date | None = None
+        self.late: dict[StepKey, int] = {}
+        """How many days of a step are late and not done."""
+        self.waiting: dict[str, str] = {}
+        """The error codes of failed steps that will be retried, by a key such as ``completion-file 999``."""
+
+    def steps(self, vpd: str) -> list[str]:
+        """Return the names of a trust's steps."""
+        return [name for trust, name in self._steps if trust == vpd]
+
+    async def run(self) -> int:
+        """Run what is due; return how many steps were tried."""
+        now = self._work.clock.now()
+        if self._planned_on != now.date():
+            async with self._work.engine.begin() as connection:
+                await self._planner.plan(connection, now)
+            self._planned_on = now.date()
+        async with self._work.reading() as connection:
+            rows = await self._store.list_pending(connection, self._steps, now)
+        self._report_late(rows, now)
+        self.waiting = {f"{row.step} {row.vpd}": row.code for row in rows if row.state == "failed"}
+        tried, began = 0, time.monotonic()
+        for key in dict.fromkeys((row.vpd, row.step) for row in rows if row.next_at <= now):
+            if time.monotonic() - began > MAX_PASS_SECONDS:
+                break
+            tried += await self._run_step(key)
+        return tried
+
+    async def run_manually(self, vpd: str, name: str, day: date, who: str, why: str) -> dict[str, Any]:
+        """Run a step for a day at an operator's request, even if it has already run; return that day's status.
+
+        Raises DecisionError if the trust has no such step, it is not due yet, or it is running.
+        """
+        key = (vpd, name)
+        if key not in self._steps:
+            raise DecisionError(f"trust {vpd} has no step {name} in {self._work.service}")
+        occurrence, now = Occurrence(day, compute_due_at(day, self._steps[key].at)), self._work.clock.now()
+        if occurrence.due_at > now:
+            raise DecisionError(f"step {name} of {day} is not due yet")
+        async with self._work.engine.begin() as lock_connection:
+            if not await self._store.lock(lock_connection, *key):
+                raise DecisionError(f"step {name} of trust {vpd} is being run just now; ask again when it has ended")
+            async with self._work.engine.begin() as connection:
+                await self._planner.plan_step(connection, key, now)
+                number = await self._store.add_manual_run(connection, key, day, now, who, why)
+            outcome = await self._attempt(key, StepRun(vpd, day, is_manual=True))
+            await self._record_result(lock_connection, key, occurrence, now, outcome, attempts=1)
+            await self._store.finish_manual_run(lock_connection, vpd, number, outcome)
+        async with self._work.reading() as connection:
+            overview = await self.history.get_overview(connection, vpd, day)
+        return {"code": outcome.code, "result": dict(outcome.result), "steps": overview["steps"]}
+
+    async def _run_step(self, key: StepKey) -> int:
+        """Run one day of a step, unless another replica is running it or has just finished it."""
+        async with self._work.engine.begin() as lock_connection:
+            if not await self._store.lock(lock_connection, *key):
+                return 0
+            now = self._work.clock.now()
+            async with self._work.engine.begin() as connection:
+                row = await self._planner.claim(connection, key, now)
+            if row is None:
+                return 0
+            outcome = await self._attempt(key, StepRun(key[0], row.day))
+            occurrence = Occurrence(row.day, row.due_at)
+            await self._record_result(lock_connection, key, occurrence, now, outcome, attempts=row.attempts + 1)
+        return 1
+
+    async def _attempt(self, key: StepKey, night: StepRun) -> AttemptResult:
+        """Run a step's action and return the result."""
+        result: Mapping[str, int] = {}
+        code = ""
+        limit = asyncio.timeout(STEP_TIMEOUT_SECONDS)
+        try:
+            async with limit:
+                result = await self._tasks[key].work(night)
+        except Exception as error:
+            code = type(error).__name__ if limit.expired() else get_error_code(error)
+            self._work.metrics.job_failures.labels(self._work.service, key[1]).inc()
+            if is_transient(error):
+                log.warning("step waits", vpd=key[0], job=key[1], day=str(night.day), code=code)
+            else:
+                log.exception("step failed", vpd=key[0], job=key[1], day=str(night.day), code=code)
+        return AttemptResult(self._work.clock.now(), result, code)
+
+    async def _record_result(
+        self,
+        lock_connection: AsyncConnection,
+        key: StepKey,
+        occurrence: Occurrence,
+        started: datetime,
+        outcome: AttemptResult,
+        *,
+        attempts: int,
+    ) -> None:
+        """Record the result, in the transaction that holds the step's lock."""
+        name = f"{key[1]} {key[0]}"
+        if outcome.code:
+            await self._store.mark_failed(
+                lock_connection, key, occurrence.day, outcome.code, outcome.at + compute_retry_delay(attempts)
+            )
+            self.waiting[name] = outcome.code
+            return
+        late = is_late(self._steps[key], occurrence.due_at, outcome.at)
+        await self._store.mark_done(lock_connection, key, occurrence, started, outcome, late=late)
+        self.waiting.pop(name, None)
+        log.info("step done", vpd=key[0], job=key[1], day=str(occurrence.day))
+
+    def _report_late(self, rows: Sequence[AnyRow], now: datetime) -> None:
+        """Update the gauge, and log each step that has become late."""
+        late: dict[StepKey, int] = {}
+        for row in rows:
+            key = (row.vpd, row.step)
+            if is_late(self._steps[key], row.due_at, now):
+                late[key] = late.get(key, 0) + 1
+        for vpd, name in late.keys() | self.late.keys():
+            self._work.metrics.late_steps.labels(self._work.service, name, vpd).set(late.get((vpd, name), 0))
+        for vpd, name in sorted(late.keys() - self.late.keys()):
+            log.warning("step late", vpd=vpd, job=name, count=late[vpd, name])
+        self.late = late

@@ -1,0 +1,178 @@
+"""SQL on a service's two scheduler tables."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import date, datetime
+from typing import Any, Final
+
+from sqlalchemy import Row, Table, case, func, select, tuple_, update
+from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from shared.db import locks
+from shared.platform.scheduler.schedule import Occurrence
+
+StepKey = tuple[str, str]
+"""(trust, step)."""
+
+PENDING: Final = ("due", "running", "failed")
+
+AnyRow = Row[*tuple[Any, ...]]
+
+
+@dataclass(frozen=True, slots=True)
+class AttemptResult:
+    """The result of an attempt. ``code`` is empty on success."""
+
+    at: datetime
+    result: Mapping[str, int]
+    code: str = ""
+
+
+class SchedulerStore:
+    """Reads and writes one service's scheduled runs."""
+
+    def __init__(self, nights: Table, runs: Table) -> None:
+        self._nights = nights
+        self._runs = runs
+        self._schema = nights.schema or ""
+
+    async def lock(self, connection: AsyncConnection, vpd: str, step: str) -> bool:
+        """Try to lock a trust's step until the transaction ends; return whether it was free."""
+        return await locks.try_lock_for_transaction(connection, locks.make_night_step_key(self._schema, step, vpd))
+
+    async def list_pending(
+        self, connection: AsyncConnection, keys: Iterable[StepKey], upto: datetime
+    ) -> Sequence[AnyRow]:
+        """Return the unfinished runs of these steps that were due by ``upto``."""
+        table = self._nights
+        query = select(table).where(table.c.state.in_(PENDING), table.c.due_at <= upto)
+        selected = set(keys)
+        rows = await connection.execute(query.order_by(table.c.due_at, table.c.vpd, table.c.step))
+        return [row for row in rows if (row.vpd, row.step) in selected]
+
+    async def list_unfinished(self, connection: AsyncConnection) -> dict[StepKey, list[AnyRow]]:
+        """Return every unfinished run, due or not. Each step that was ever planned has one."""
+        table = self._nights
+        by_step: dict[StepKey, list[AnyRow]] = {}
+        for row in await connection.execute(select(table).where(table.c.state.in_(PENDING))):
+            by_step.setdefault((row.vpd, row.step), []).append(row)
+        return by_step
+
+    async def lock_pending(self, connection: AsyncConnection, vpd: str, step: str, upto: datetime) -> Sequence[AnyRow]:
+        """Lock and return one step's unfinished runs that were due by ``upto``."""
+        table = self._nights
+        query = select(table).where(table.c.vpd == vpd, table.c.step == step, table.c.state.in_(PENDING))
+        return (await connection.execute(query.where(table.c.due_at <= upto).with_for_update())).all()
+
+    async def get_last_planned(self, connection: AsyncConnection, keys: Iterable[StepKey]) -> dict[StepKey, date]:
+        """Return the last day each of these steps was planned for, if it ever was."""
+        table = self._nights
+        query = select(table.c.vpd, table.c.step, func.max(table.c.day).label("day"))
+        query = query.where(tuple_(table.c.vpd, table.c.step).in_(list(keys))).group_by(table.c.vpd, table.c.step)
+        return {(row.vpd, row.step): row.day for row in await connection.execute(query)}
+
+    async def add(self, connection: AsyncConnection, nights: Sequence[tuple[StepKey, Occurrence]]) -> None:
+        """Add planned runs, leaving those that another replica has added."""
+        rows = [
+            {
+                "vpd": vpd,
+                "step": step,
+                "day": occurrence.day,
+                "due_at": occurrence.due_at,
+                "next_at": occurrence.due_at,
+                "state": "due",
+            }
+            for (vpd, step), occurrence in nights
+        ]
+        if rows:
+            await connection.execute(insert(self._nights).on_conflict_do_nothing(), rows)
+
+    async def reschedule(self, connection: AsyncConnection, key: StepKey, day: date, due_at: datetime) -> None:
+        """Change the due time of a future run, after its time was changed in ``bridge.yaml``."""
+        values = {"due_at": due_at, "next_at": due_at}
+        condition = self._match_run(*key, day) & (self._nights.c.state == "due")
+        await connection.execute(update(self._nights).where(condition).values(values))
+
+    async def mark_covered(self, connection: AsyncConnection, key: StepKey, days: Sequence[date], by: date) -> None:
+        """Mark missed runs as covered by a later one."""
+        table = self._nights
+        condition = (table.c.vpd == key[0]) & (table.c.step == key[1]) & table.c.day.in_(days)
+        await connection.execute(update(table).where(condition).values(state="covered", covered_by=by))
+
+    async def mark_running(
+        self, connection: AsyncConnection, key: StepKey, day: date, now: datetime, next_at: datetime
+    ) -> None:
+        """Mark a run as started. After ``next_at`` another replica may take it over if it was abandoned."""
+        values = {"state": "running", "started_at": now, "next_at": next_at, "attempts": self._nights.c.attempts + 1}
+        await connection.execute(update(self._nights).where(self._match_run(*key, day)).values(values))
+
+    async def mark_done(
+        self,
+        connection: AsyncConnection,
+        key: StepKey,
+        occurrence: Occurrence,
+        started: datetime,
+        result: AttemptResult,
+        *,
+        late: bool,
+    ) -> None:
+        """Mark a run as done. ``late`` is unchanged if it had been done before."""
+        table = self._nights
+        done = {"state": "done", "started_at": started, "ended_at": result.at, "result": dict(result.result)}
+        identity = {
+            "vpd": key[0],
+            "step": key[1],
+            "day": occurrence.day,
+            "due_at": occurrence.due_at,
+            "next_at": occurrence.due_at,
+        }
+        row = insert(table).values(**identity, **done, late=late, attempts=1)
+        was_late = case((table.c.state == "done", table.c.late), else_=row.excluded.late)
+        changed = done | {"late": was_late, "code": "", "covered_by": None}
+        await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "step", "day"], set_=changed))
+
+    async def mark_failed(
+        self, connection: AsyncConnection, key: StepKey, day: date, code: str, next_at: datetime
+    ) -> None:
+        """Record a run's error and its next attempt. A finished run stays finished."""
+        condition = self._match_run(*key, day) & self._nights.c.state.in_(PENDING)
+        values = {"state": "failed", "code": code, "next_at": next_at}
+        await connection.execute(update(self._nights).where(condition).values(values))
+
+    async def add_manual_run(
+        self, connection: AsyncConnection, key: StepKey, day: date, now: datetime, who: str, why: str
+    ) -> int:
+        """Record an operator's request to run a step; return its id."""
+        values = {"vpd": key[0], "step": key[1], "day": day, "asked_at": now, "who": who, "why": why}
+        row = insert(self._runs).values(values).returning(self._runs.c.id)
+        return int((await connection.execute(row)).scalar_one())
+
+    async def finish_manual_run(
+        self, connection: AsyncConnection, vpd: str, number: int, result: AttemptResult
+    ) -> None:
+        """Record the result of a manual run."""
+        condition = (self._runs.c.vpd == vpd) & (self._runs.c.id == number)
+        values = {"ended_at": result.at, "result": dict(result.result), "code": result.code}
+        await connection.execute(update(self._runs).where(condition).values(values))
+
+    async def list_for_day(self, connection: AsyncConnection, vpd: str, day: date) -> Sequence[AnyRow]:
+        """Return a trust's steps of one day, in the order in which they are due."""
+        table = self._nights
+        query = select(table).where(table.c.vpd == vpd, table.c.day == day)
+        return (await connection.execute(query.order_by(table.c.due_at, table.c.step))).all()
+
+    async def list_due(self, connection: AsyncConnection, vpd: str, upto: datetime) -> Sequence[AnyRow]:
+        """Return a trust's unfinished runs that were due by ``upto``, oldest first."""
+        table = self._nights
+        query = select(table).where(table.c.vpd == vpd, table.c.state.in_(PENDING), table.c.due_at <= upto)
+        return (await connection.execute(query.order_by(table.c.due_at, table.c.step))).all()
+
+    async def list_manual_runs(self, connection: AsyncConnection, vpd: str, day: date) -> Sequence[AnyRow]:
+        """Return one day's manual runs with who and why, oldest first."""
+        query = select(self._runs).where(self._runs.c.vpd == vpd, self._runs.c.day == day)
+        return (await connection.execute(query.order_by(self._runs.c.id))).all()
+
+    def _match_run(self, vpd: str, step: str, day: date) -> Any:  # noqa: ANN401 - a SQL condition
+        table = self._nights
+        return (table.c.vpd == vpd) & (table.c.step == step) & (table.c.day == day)

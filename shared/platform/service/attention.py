@@ -1,0 +1,49 @@
+"""A service's issues that need attention, and the routes that list them. They never identify a person."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import asdict
+from datetime import datetime
+
+from fastapi import APIRouter, HTTPException
+
+from shared.common.json_types import Json
+from shared.config import TrustConfig
+from shared.contracts import common
+from shared.contracts.issues import Issue, IssueKind
+from shared.platform.service.component import Component
+from shared.platform.service.routing import Vpd, handle
+
+
+async def collect_service_issues(component: Component, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
+    """Return a service's issues, including late scheduled steps."""
+    async with component.work.reading() as connection:
+        issues = await component.attention(connection, trusts, now)
+    served = {trust.vpd for trust in trusts}
+    late = component.nights.late if component.nights else {}
+    steps = (Issue(vpd, IssueKind.STEP_LATE, number, step) for (vpd, step), number in late.items() if vpd in served)
+    return [issue for issue in (*issues, *steps) if issue.number]
+
+
+def make_attention_router(component: Component, trusts: Callable[[], Sequence[TrustConfig]]) -> APIRouter:
+    """Return the issue routes. ``trusts`` returns the trusts currently served."""
+    router = APIRouter(tags=["attention"])
+
+    async def collect_issues(selected: Sequence[TrustConfig]) -> list[Json]:
+        return [
+            asdict(issue) for issue in await collect_service_issues(component, selected, component.work.clock.now())
+        ]
+
+    @handle(router, common.LIST_ALL_ISSUES)
+    async def list_all_issues() -> list[Json]:
+        """List this service's issues in all trusts."""
+        return await collect_issues(trusts())
+
+    @handle(router, common.LIST_ISSUES)
+    async def list_issues(vpd: Vpd) -> list[Json]:
+        """List this service's issues in one trust."""
+        selected = [trust for trust in trusts() if trust.vpd == vpd]
+        if not selected:
+            raise HTTPException(404, "there is no such trust here")
+        return [issue for issue in await collect_issues(selected) if issue["vpd"] == vpd]
+
+    return router

@@ -1,0 +1,64 @@
+"""Who may call a service's API: the holder of the shared token everywhere, a trust's sender on the sender routes."""
+
+import secrets
+from collections.abc import AsyncIterator, Callable, Collection, Sequence
+from typing import Annotated
+
+import structlog
+from fastapi import Depends, HTTPException, Request
+from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
+
+from shared.common.credentials import RELAY_HEADER, SHARED_TOKEN, VIA_CONSOLE, use_credential
+from shared.config import TrustConfig
+from shared.config.secret_file import read_sender_tokens
+
+Bearer = Annotated[HTTPAuthorizationCredentials | None, Depends(HTTPBearer(auto_error=False))]
+Guard = Callable[[Request, HTTPAuthorizationCredentials | None], AsyncIterator[None]]
+"""A FastAPI dependency that refuses a request, or sets its credential for as long as it is handled."""
+
+log = structlog.get_logger(__name__)
+
+
+def create_token_guard(
+    shared_token: str, trusts: Sequence[TrustConfig], sender_routes: Collection[tuple[str, str]]
+) -> Guard:
+    """Return the guard of a service's API. It denies by default: without a configured token nobody is let in.
+
+    A sender token that cannot be used is left out, so that one trust's mistake does not stop the others.
+    """
+    listed = [(trust.vpd, sender) for trust in trusts for sender in trust.senders] if sender_routes else []
+    senders, problems = read_sender_tokens(listed, shared_token)
+    for vpd, sender, _ in problems:
+        log.warning("sender token unusable; run `esrbridge check`", vpd=vpd, credential=f"sender:{sender.name}")
+
+    async def guard(request: Request, bearer: Bearer) -> AsyncIterator[None]:
+        token = bearer.credentials if bearer is not None else ""
+        if is_same_token(token, shared_token):
+            credential = VIA_CONSOLE if request.headers.get(RELAY_HEADER) == "console" else SHARED_TOKEN
+        else:
+            owner = next((owner for known, owner in senders.items() if is_same_token(token, known)), None)
+            if owner is None:
+                raise create_unauthorized_error()
+            vpd, sender = owner
+            if get_route(request) not in sender_routes or request.path_params.get("vpd") != vpd:
+                raise HTTPException(403, f"this token is valid only for completions, non-staff and receipts of {vpd}")
+            credential = f"sender:{sender.name}"
+        with use_credential(credential):
+            yield
+
+    return guard
+
+
+def get_route(request: Request) -> tuple[str, str]:
+    """Return the method and the path template of the route that a request has matched."""
+    return request.method, getattr(request.scope.get("route"), "path", "")
+
+
+def is_same_token(given: str, expected: str) -> bool:
+    """Compare in constant time; an empty token matches nothing."""
+    return bool(expected) and secrets.compare_digest(given.encode(), expected.encode())
+
+
+def create_unauthorized_error() -> HTTPException:
+    """Return the response to a request without a known token."""
+    return HTTPException(401, "a valid bearer token is needed", headers={"WWW-Authenticate": "Bearer"})

@@ -1,0 +1,23 @@
+"""Calls to a service in the same process, through its own routes."""
+
+from collections.abc import Sequence
+
+import httpx2
+from fastapi import FastAPI
+
+from shared.config import TrustConfig
+from shared.contracts.operation import READ_TIMEOUT_SECONDS
+from shared.db.engine import TrustReader
+from shared.network.http_client import create_internal_client
+from shared.platform.service.component import Component
+from shared.platform.service.web import create_api_router
+
+
+def connect_in_process(component: Component, reader: TrustReader, trusts: Sequence[TrustConfig]) -> httpx2.AsyncClient:
+    """Return an HTTP client for a component's API. No token is needed: the caller's credential stays in use."""
+    app = FastAPI(openapi_url=None)
+    app.include_router(create_api_router(component, reader, lambda: trusts))
+    transport = httpx2.ASGITransport(app)
+    return create_internal_client(
+        timeout=READ_TIMEOUT_SECONDS, transport=transport, base_url=f"http://{component.name}"
+    )

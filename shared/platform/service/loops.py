@@ -1,0 +1,199 @@
+"""Runs a service's consumers and background tasks."""
+
+import asyncio
+import signal
+import time
+from collections.abc import AsyncIterator, Awaitable, Callable, Container, Iterator
+from contextlib import asynccontextmanager, suppress
+from functools import partial
+from typing import Final
+
+import structlog
+
+from shared.common.transient_errors import get_error_code, is_transient, safe_log_message
+from shared.messaging.consumer import Progress
+from shared.platform.service.component import BackgroundTask, Component
+
+SHUTDOWN_GRACE_SECONDS: Final = 5.0
+"""How long in-flight work may continue at shutdown. Interrupted work has to be repeated."""
+
+TRUST_QUEUE_SUFFIXES: Final = (".records", ".bundles", ".events")
+"""Suffixes of the queues whose messages are handled with their trust's settings."""
+
+SHUTDOWN_POLL_SECONDS: Final = 0.02
+"""The interval between checks that the loops have stopped."""
+
+IDLE_WAIT_FACTOR: Final = 10
+"""A prompt task that finds no work waits at least this multiple of its run time before polling again."""
+
+MAX_IDLE_WAIT_SECONDS: Final = 0.2
+"""The cap on that wait, because everything is slow on a busy machine."""
+
+INFREQUENT_POLL_FACTOR: Final = 5
+"""The interval multiplier for tasks that poll infrequently."""
+
+Current = Callable[[], Awaitable[None]]
+
+log = structlog.get_logger(__name__)
+
+
+class ServiceLoops:
+    """The running consumers and background tasks of a component."""
+
+    def __init__(
+        self,
+        component: Component,
+        interval_seconds: float,
+        current: Callable[[], Awaitable[None]] | None = None,
+        known: Container[str] | None = None,
+    ) -> None:
+        """Create the loops. ``current`` waits until the settings that a new message may depend on are active.
+
+        ``known`` holds the configured trusts; None accepts any.
+        """
+        self._known = known
+        self._component = component
+        self._current = current
+        outbox = component.work.outbox
+        self._all = (*component.jobs, BackgroundTask("sweep", outbox.sweep, lambda: outbox.stuck))
+        self._interval_seconds = interval_seconds
+        self._is_stopping = False
+        self._tasks: list[asyncio.Task[None]] = []
+        self._loops: dict[asyncio.Task[None], tuple[Progress, ...]] = {}
+        self._jobs = {job.name: Progress(job.name) for job in self._all}
+        self._wakes = {job.name: asyncio.Event() for job in component.jobs if job.prompt}
+
+    @property
+    def progress(self) -> Iterator[Progress]:
+        """The liveness state of every loop."""
+        for consumer in self._component.consumers:
+            yield from consumer.lanes
+        yield from self._jobs.values()
+
+    @property
+    def oldest_in_flight(self) -> dict[str, int]:
+        """The creation time of the oldest in-flight message, by queue; 0 if there is none."""
+        return {
+            consumer.queue: min((lane.oldest for lane in consumer.lanes if lane.oldest), default=0)
+            for consumer in self._component.consumers
+        }
+
+    @property
+    def waits(self) -> dict[str, str]:
+        """Blocked parts of running tasks, such as ``collect 999/esr``, with the reason code."""
+        return {f"{job.name} {what}": code for job in self._all for what, code in job.waiting().items()}
+
+    @property
+    def ended(self) -> list[str]:
+        """Loops that stopped unexpectedly."""
+        return [task.get_name() for task in self._tasks if task.done()]
+
+    @asynccontextmanager
+    async def running(self) -> AsyncIterator[None]:
+        """Run every loop until the context exits."""
+        for consumer in self._component.consumers:
+            consumer.after = self.wake
+            consumer.before = self._wait_until_ready
+            if self._known is not None and consumer.queue.endswith(TRUST_QUEUE_SUFFIXES):
+                consumer.knows = self._known.__contains__
+            self._start(consumer.queue, consumer.run, consumer.lanes)
+        for job in self._all:
+            self._start(job.name, partial(self._repeat, job), (self._jobs[job.name],))
+        try:
+            yield
+        finally:
+            await self._shut_down()
+
+    async def _shut_down(self) -> None:
+        """Stop every loop and release its resources; immediately if cancelled."""
+        try:
+            await self._stop_loops()
+        finally:
+            for task in self._tasks:
+                task.cancel()
+            await asyncio.gather(*self._tasks, return_exceptions=True)
+            await self._release_resources()
+
+    async def _stop_loops(self) -> None:
+        """Cancel idle loops immediately, and busy ones when they finish or the grace period ends."""
+        self._is_stopping = True
+        deadline = time.monotonic() + SHUTDOWN_GRACE_SECONDS
+        cancelled = set[asyncio.Task[None]]()
+        while remaining := {task for task in self._tasks if not task.done()}:
+            late = time.monotonic() > deadline
+            for task in remaining:
+                # Cancelling twice could leave a channel open, and the broker would keep delivering to it.
+                if late or (task not in cancelled and not any(progress.busy for progress in self._loops[task])):
+                    task.cancel()
+                    cancelled.add(task)
+            await asyncio.wait(remaining, timeout=SHUTDOWN_POLL_SECONDS)
+
+    async def _release_resources(self) -> None:
+        try:
+            async with asyncio.timeout(2 * SHUTDOWN_GRACE_SECONDS):
+                await self._component.leave()
+        except Exception as error:
+            if not is_transient(error):
+                raise
+            log.warning("not let go", code=get_error_code(error))
+
+    async def _wait_until_ready(self) -> None:
+        """Wait until a consumer may handle its batch. At shutdown, block so that the batch is returned."""
+        if self._current is not None and not self._is_stopping:
+            await self._current()
+        if self._is_stopping:
+            await asyncio.Event().wait()
+
+    def _start(self, name: str, loop: Callable[[], Awaitable[None]], progress: tuple[Progress, ...]) -> None:
+        async def run() -> None:
+            try:
+                await loop()
+            except Exception:
+                log.exception("loop ended", job=name)
+                # Exit so that the supervisor restarts the process, instead of running with a dead loop.
+                signal.raise_signal(signal.SIGTERM)
+                raise
+
+        task = asyncio.create_task(run(), name=name)
+        self._tasks.append(task)
+        self._loops[task] = progress
+
+    async def _repeat(self, job: BackgroundTask) -> None:
+        progress = self._jobs[job.name]
+        while not self._is_stopping:
+            progress.begin()
+            done, since = 0, time.monotonic()
+            try:
+                done = await job.run()
+                progress.end()
+            except Exception as error:
+                code = get_error_code(error)
+                progress.end(code)
+                self._component.work.metrics.job_failures.labels(self._component.name, job.name).inc()
+                if is_transient(error):
+                    log.warning("job waits", job=job.name, code=code, error=safe_log_message(error))
+                else:
+                    log.exception("job failed", job=job.name, code=code)
+                await asyncio.sleep(self._interval_seconds)
+            else:
+                await self._wait_for_work(job, done, time.monotonic() - since)
+
+    async def _wait_for_work(self, job: BackgroundTask, done: int, elapsed: float) -> None:
+        """Wait before the next poll: not at all after work, otherwise until woken or the interval passes."""
+        if done:
+            self.wake()
+            await asyncio.sleep(0)
+        elif wake := self._wakes.get(job.name):
+            min_wait = min(IDLE_WAIT_FACTOR * elapsed, MAX_IDLE_WAIT_SECONDS, self._interval_seconds)
+            await asyncio.sleep(min_wait)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(self._interval_seconds - min_wait):
+                    await wake.wait()
+            wake.clear()
+        else:
+            await asyncio.sleep(self._interval_seconds * (INFREQUENT_POLL_FACTOR if job.seldom else 1))
+
+    def wake(self) -> None:
+        """Wake the prompt tasks, because there may be new work for them."""
+        for wake in self._wakes.values():
+            wake.set()

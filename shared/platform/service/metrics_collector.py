@@ -1,0 +1,90 @@
+"""Collects a service's metrics periodically, so that a ``/metrics`` scrape never waits for the database."""
+
+import asyncio
+import time
+from collections.abc import Sequence
+from typing import Final
+
+import structlog
+
+from shared.common.transient_errors import get_error_code, is_transient
+from shared.config import TrustConfig
+from shared.messaging.broker import Broker
+from shared.platform.issue_gauges import build_issue_gauges
+from shared.platform.service.attention import collect_service_issues
+from shared.platform.service.component import BackgroundTask, Component
+
+TASK_NAME: Final = "figures"
+
+COLLECT_INTERVAL_SECONDS: Final = 60.0
+"""Seconds between collections."""
+
+COLLECT_TIMEOUT_SECONDS: Final = 20.0
+"""The time limit for each kind of metric, to avoid adding load to a busy database."""
+
+log = structlog.get_logger(__name__)
+
+
+class MetricsCollector:
+    """Collects one service's metrics: issues, outbox and consumed queues."""
+
+    def __init__(self, component: Component, broker: Broker, trusts: Sequence[TrustConfig]) -> None:
+        self._component = component
+        self._metrics = component.work.metrics
+        self._broker = broker
+        self._trusts = trusts
+        self._next_due = 0.0
+        # Alerts take this series as the sign that the service is up, so it exists before the first reading.
+        self._metrics.outbox_rows.labels(component.name)
+        self._kinds = {
+            "outbox": self._read_outbox,
+            "queues": self._read_queues,
+            "attention": self._read_attention,
+            "night": self._read_night,
+        }
+
+    async def run(self) -> int:
+        """Collect every kind of metric when due. A kind that fails keeps its last values and does not block others."""
+        if time.monotonic() < self._next_due:
+            return 0
+        for kind, read in self._kinds.items():
+            try:
+                async with asyncio.timeout(COLLECT_TIMEOUT_SECONDS):
+                    await read()
+            except Exception as error:  # noqa: BLE001 - a figure is no reason to call the service unready
+                log_failure = log.warning if is_transient(error) else log.exception
+                log_failure("figures not read", kind=kind, code=get_error_code(error))
+                self._metrics.figures_unread.labels(self._component.name, kind).set(1)
+            else:
+                self._metrics.figures_unread.labels(self._component.name, kind).set(0)
+        self._next_due = time.monotonic() + COLLECT_INTERVAL_SECONDS
+        return 0
+
+    async def _read_outbox(self) -> None:
+        outbox, name = self._component.work.outbox, self._component.name
+        self._metrics.outbox_rows.labels(name).set(await outbox.count_unpublished())
+        self._metrics.outbox_seconds.labels(name).set(await outbox.get_oldest_age())
+
+    async def _read_queues(self) -> None:
+        for consumer in self._component.consumers:
+            self._metrics.queue_messages.labels(self._component.name, consumer.queue).set(
+                await self._broker.depth(consumer.queue)
+            )
+
+    async def _read_attention(self) -> None:
+        now = self._component.work.clock.now()
+        self._metrics.snapshots.replace_values(
+            build_issue_gauges(await collect_service_issues(self._component, self._trusts, now), now)
+        )
+
+    async def _read_night(self) -> None:
+        component = self._component
+        async with component.work.reading() as connection:
+            self._metrics.snapshots.replace_values(
+                await component.figures(connection, self._trusts, component.work.clock.now())
+            )
+
+
+def create_metrics_task(component: Component, broker: Broker, trusts: Sequence[TrustConfig]) -> BackgroundTask:
+    """Return the background task that collects a service's metrics."""
+    return BackgroundTask(TASK_NAME, MetricsCollector(component, broker, trusts).run)

@@ -1,0 +1,46 @@
+"""A second port that serves only what may be published: ingest's sender routes and the console's pages.
+
+Sender routes have the trust in the middle of their path, which neither an Ingress nor an HTTPRoute can match in a
+portable way. So the service draws the line itself, and a reverse proxy may forward anything to this port.
+"""
+
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from starlette.responses import JSONResponse
+from starlette.routing import BaseRoute, Match, Mount, compile_path
+from starlette.types import ASGIApp, Receive, Scope, Send
+
+from shared.platform.service.component import Component
+
+HEALTH_ROUTE: Final = ("GET", "/health/serving")
+"""For load balancers, which probe the port that they forward to. It names no trust."""
+
+PublicFilter = Callable[[Scope], bool]
+
+
+def create_public_filter(component: Component, routes: Sequence[BaseRoute]) -> PublicFilter:
+    """Return the test of whether a request is for something public. ``routes``: all that the service has."""
+    allowed = [(method, compile_path(path)[0]) for method, path in (*component.sender_routes, HEALTH_ROUTE)]
+    private = [route for route in routes if not isinstance(route, Mount)]
+
+    def is_public(scope: Scope) -> bool:
+        if any(scope["method"] == method and path.fullmatch(scope["path"]) for method, path in allowed):
+            return True
+        return component.pages is not None and all(route.matches(dict(scope))[0] is Match.NONE for route in private)
+
+    return is_public
+
+
+class PublicPortMiddleware:
+    """Answers 404 to whatever arrives on the public port and is not public."""
+
+    def __init__(self, app: ASGIApp, port: int, is_public: PublicFilter) -> None:
+        self._app = app
+        self._port = port
+        self._is_public = is_public
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Handle a request. ``server`` is the socket's own address, which no header can change."""
+        is_refused = scope["type"] == "http" and scope["server"][1] == self._port and not self._is_public(scope)
+        await (JSONResponse({"detail": "Not Found"}, 404) if is_refused else self._app)(scope, receive, send)

@@ -1,0 +1,104 @@
+"""Rebuilds a running service's component, in the same process, when its settings change."""
+
+import asyncio
+import signal
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
+from dataclasses import replace
+from typing import Final
+
+import structlog
+
+from shared.common.transient_errors import get_error_code, is_transient
+from shared.errors import ConfigurationError
+from shared.platform.service.component import Build, Component, Context
+from shared.platform.service.loops import ServiceLoops
+from shared.platform.service.metrics_collector import create_metrics_task
+from shared.settings.config_source import ConfigSource
+
+RETRY_DELAY_SECONDS: Final = 0.2
+"""The delay before checking the settings again after a database error."""
+
+InstallRoutes = Callable[[Component, ServiceLoops], None]
+"""Replaces the HTTP routes with those of a rebuilt component."""
+
+log = structlog.get_logger(__name__)
+
+
+class ServiceReloader:
+    """Runs a service's component with the active settings, and rebuilds it when they change."""
+
+    def __init__(
+        self,
+        build: Build,
+        context: Context,
+        follower: ConfigSource,
+        interval_seconds: float,
+        install_routes: InstallRoutes,
+    ) -> None:
+        self._build = build
+        self._context = context
+        self._follower = follower
+        self._interval_seconds = interval_seconds
+        self._install_routes = install_routes
+        self._loops: ServiceLoops | None = None
+
+    @asynccontextmanager
+    async def running(self) -> AsyncIterator[None]:
+        """Run until the context exits. Raises ConfigurationError if the component cannot be built."""
+        self._rebuild()
+        task = asyncio.create_task(self._watch_settings(), name="settings")
+        try:
+            yield
+        finally:
+            task.cancel()
+            await asyncio.gather(task, return_exceptions=True)
+
+    def wake(self) -> None:
+        """Wake the background tasks, because a request may have created work for them."""
+        if self._loops is not None:
+            self._loops.wake()
+
+    async def _watch_settings(self) -> None:
+        try:
+            while loops := self._loops:
+                async with loops.running():
+                    await self._follower.wait_for_change()
+                    while not self._try_rebuild():
+                        await self._follower.wait_for_change()
+        except Exception:
+            log.exception("loop ended", job="settings")
+            signal.raise_signal(signal.SIGTERM)  # as for any other loop: exit rather than run half-dead
+            raise
+
+    def _try_rebuild(self) -> bool:
+        try:
+            self._rebuild()
+        except ConfigurationError as error:
+            # Each trust's section was already validated; this error is in shared settings, such as the console's.
+            log.error("settings not taken up", code=error.code)  # noqa: TRY400 - the sentence stands in the settings' faults
+            return False
+        return True
+
+    def _rebuild(self) -> None:
+        """Rebuild the component. The previous one keeps running until the caller stops it."""
+        config = self._follower.config
+        component = self._build(replace(self._context, config=config))
+        metrics_task = create_metrics_task(component, self._context.broker, config.trusts)
+        component = replace(component, jobs=(*component.jobs, metrics_task))
+        known = None if self._follower.is_static else frozenset(trust.vpd for trust in config.known)
+        self._loops = ServiceLoops(component, self._interval_seconds, self._wait_for_current_settings, known)
+        component.work.metrics.clear_trust_gauges()
+        self._install_routes(component, self._loops)
+
+    async def _wait_for_current_settings(self) -> None:
+        """Wait until the settings are current. If they are stale, the waiting consumer is about to be replaced."""
+        while True:
+            try:
+                if await self._follower.is_current():
+                    return
+            except Exception as error:
+                if not is_transient(error):
+                    raise
+                log.warning("settings wait", code=get_error_code(error))
+            await asyncio.sleep(RETRY_DELAY_SECONDS)

@@ -1,0 +1,74 @@
+"""Binds a handler to the operation that declares its route."""
+
+import inspect
+from collections.abc import Awaitable, Callable
+from functools import wraps
+from typing import Annotated, Any, TypeVar
+
+from fastapi import APIRouter, HTTPException, Path, Query, Response
+
+from shared.contracts.operation import AnyOperation
+from shared.errors import DecisionError
+from shared.platform.service.auditing import audit_call
+
+Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
+
+Handler = TypeVar("Handler", bound=Callable[..., Awaitable[Any]])
+
+
+def handle(
+    router: APIRouter,
+    operation: AnyOperation,
+    *,
+    refusal_code: bool = True,
+    raw_body: bool = False,
+    **options: Any,  # noqa: ANN401 - FastAPI's route options
+) -> Callable[[Handler], Handler]:
+    """Return a decorator that serves an operation with a handler.
+
+    The handler takes the path parameters and the operation's request model, and returns the response model or JSON
+    that fits it. A DecisionError becomes 409; without ``refusal_code`` its detail does not start with the code.
+    With ``raw_body`` the handler reads the body itself, and the request model is the query.
+    The call is audited as the operation declares.
+    """
+
+    def bind(handler: Handler) -> Handler:
+        @wraps(handler)
+        async def endpoint(**arguments: object) -> object:
+            async with audit_call(operation.audit, arguments):
+                try:
+                    result = await handler(**arguments)
+                except DecisionError as error:
+                    raise HTTPException(409, str(error) if refusal_code else error.sentence) from error
+            return result if isinstance(result, Response) else validate_response(operation, result)
+
+        signature = inspect.signature(handler)
+        if operation.method == "GET" or raw_body:
+            signature = _read_request_from_query(signature, operation)
+        vars(endpoint).update(__signature__=signature, operation=operation)
+        router.add_api_route(
+            operation.path,
+            endpoint,
+            methods=[operation.method],
+            status_code=operation.status,
+            response_model=operation.response,
+            response_model_exclude_unset=True,
+            **options,
+        )
+        return handler
+
+    return bind
+
+
+def validate_response(operation: AnyOperation, result: object) -> object:
+    """Return a handler's result as the response model. The tests wrap this to reject undeclared keys."""
+    return operation.parse(result)
+
+
+def _read_request_from_query(signature: inspect.Signature, operation: AnyOperation) -> inspect.Signature:
+    in_query: object = Annotated[operation.request, Query()]
+    parameters = [
+        parameter.replace(annotation=in_query) if parameter.annotation is operation.request else parameter
+        for parameter in signature.parameters.values()
+    ]
+    return signature.replace(parameters=parameters)

@@ -1,0 +1,162 @@
+"""Runs a service's consumers, background tasks and HTTP server in one process."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from typing import Final
+
+import structlog
+import uvicorn
+from fastapi import FastAPI, Request, Response
+from fastapi.responses import JSONResponse
+from sqlalchemy import text
+from sqlalchemy.exc import DBAPIError
+from sqlalchemy.exc import TimeoutError as PoolTimeoutError
+
+from shared.common.structured_logging import configure_logging
+from shared.common.transient_errors import classify_error, get_error_code, get_sqlstate, is_transient
+from shared.config import BridgeConfig
+from shared.db.engine import TrustReader, make_engine
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import ConfigurationError, DatabaseRefusedError, StorageUnavailableError, TransientError
+from shared.messaging.rabbitmq import RabbitBroker
+from shared.messaging.tracing.tracer import TRACER
+from shared.network.tls import describe_failure, find_verification_error
+from shared.platform.service.component import Build, Component, Context
+from shared.platform.service.loops import ServiceLoops
+from shared.platform.service.public_port import PublicPortMiddleware, create_public_filter
+from shared.platform.service.reloader import ServiceReloader
+from shared.platform.service.server import bind_ports
+from shared.platform.service.web import WakeTasksMiddleware, create_http_app
+from shared.settings.config_source import FileConfigSource, StaticConfigSource
+from shared.settings.environment import Settings, load_settings
+from shared.settings.startup_check import require_usable_config
+
+STARTUP_TIMEOUT_SECONDS: Final = 120
+"""How long a service waits at start-up for its database and broker before exiting to be restarted."""
+
+CONSUMER_CONCURRENCY: Final = 2
+"""Batches in flight per busy consumer: one is processed while the other waits for the database and broker."""
+
+log = structlog.get_logger(__name__)
+
+
+def serve(name: str, build: Build) -> None:
+    """Run a service until it is stopped. Exits with a message if the settings are invalid."""
+    try:
+        settings = load_settings()
+        configure_logging(name, settings.log_level)
+        TRACER.start(name, settings.tracing)
+        require_usable_config(settings)
+        app = make_app(name, build, settings)
+        server = uvicorn.Server(uvicorn.Config(app, log_config=None, access_log=False))
+        with bind_ports(settings.host, filter(None, (settings.port, settings.public_port))) as sockets:
+            server.run(sockets)
+    except ConfigurationError as error:
+        raise SystemExit(str(error)) from error
+    if not server.started:
+        raise SystemExit(f"{name} did not start; the log says why")
+
+
+def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig | None = None) -> FastAPI:
+    """Return the service as an application whose lifespan starts and stops its consumers and tasks.
+
+    It reloads ``bridge.yaml`` on change, unless a fixed ``config`` is given.
+    """
+    engine = make_engine(settings.database_url, name=f"esrbridge-{name}")
+    broker = RabbitBroker(settings.broker_url)
+    clock = settings.clock()
+    follower = (
+        StaticConfigSource(config) if config else FileConfigSource(settings.config, engine, settings.scan_seconds)
+    )
+    context = Context(
+        config=follower.config,
+        work=UnitOfWorkFactory(name, engine, broker, clock),
+        broker=broker,
+        clock=clock,
+        reader=TrustReader(engine, name),
+        files=settings.files,
+        archive=settings.archive,
+        settle_seconds=settings.settle_seconds,
+        claim_seconds=settings.claim_seconds,
+        embedded=False,
+        every_record=settings.every_record,
+        api_token=settings.api_token,
+        lanes=CONSUMER_CONCURRENCY,
+        faults=lambda: follower.faults,
+        removals=lambda: follower.removals,
+    )
+
+    def install_routes(component: Component, loops: ServiceLoops) -> None:
+        """Replace the routes with those of the rebuilt component. In-flight requests keep the old ones."""
+        http_app = create_http_app(context, component, loops, follower, settings.api_token)
+        app.router.routes = http_app.routes
+        app.state.is_public = create_public_filter(component, http_app.routes)
+
+    reloader = ServiceReloader(build, context, follower, settings.scan_seconds, install_routes)
+
+    @asynccontextmanager
+    async def lifespan(_: FastAPI) -> AsyncIterator[None]:
+        try:
+            await _wait_for_backends(context)
+            await follower.load()
+            async with reloader.running():
+                log.info("started", port=settings.port)
+                yield
+        finally:
+            await broker.stop()
+            await engine.dispose()
+            await asyncio.to_thread(TRACER.stop)
+
+    app = FastAPI(title=f"ESR Bridge: {name}", lifespan=lifespan, openapi_url=None)
+    app.add_middleware(WakeTasksMiddleware, wake=reloader.wake)
+    if settings.public_port is not None:
+        app.add_middleware(
+            PublicPortMiddleware,
+            port=settings.public_port,
+            is_public=lambda scope: app.state.is_public(scope),  # noqa: PLW0108 - replaced with the routes
+        )
+    for kind in (DBAPIError, PoolTimeoutError, TransientError, OSError):
+        app.add_exception_handler(kind, _handle_backend_error)
+    return app
+
+
+async def _handle_backend_error(_: Request, error: Exception) -> Response:
+    """Return 503 for an unavailable dependency or 422 for an unstorable value. Re-raise anything else."""
+    if is_transient(error):
+        what = "disk is full or" if isinstance(error, StorageUnavailableError) else "database or the broker is"
+        return JSONResponse({"detail": f"the {what} away; try again later", "code": get_error_code(error)}, 503)
+    if get_sqlstate(error).startswith(
+        "22"
+    ):  # PostgreSQL's class "data exception": a NUL in a text, a number out of range
+        return JSONResponse({"detail": "a value holds something that cannot be stored"}, 422)
+    raise error
+
+
+async def _wait_for_backends(context: Context) -> None:
+    """Wait for the database and broker, so that a slow dependency does not crash the service."""
+    deadline = asyncio.get_running_loop().time() + STARTUP_TIMEOUT_SECONDS
+    while True:
+        try:
+            async with context.work.reading() as connection:
+                await connection.execute(text("SELECT 1"))
+            await context.broker.start()
+        except Exception as error:
+            # Fail fast on bad credentials, while the person starting the service is still watching.
+            is_permanent = classify_error(error) in {None, DatabaseRefusedError}
+            if is_permanent or asyncio.get_running_loop().time() > deadline:
+                log.exception("cannot start", code=_root_cause(error))
+                raise
+            log.warning("waiting for database and broker", code=get_error_code(error), error=describe_failure(error))
+            await asyncio.sleep(1)
+        else:
+            return
+
+
+def _root_cause(error: BaseException) -> str:
+    """Return the root cause's class name: "InvalidPasswordError" helps an operator, "DBAPIError" does not."""
+    if find_verification_error(error):
+        return describe_failure(error)
+    while error.__cause__ is not None:
+        error = error.__cause__
+    return type(error).__name__

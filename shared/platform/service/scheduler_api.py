@@ -1,0 +1,36 @@
+"""The routes of scheduled steps, which are the same in every service that has steps."""
+
+from datetime import date
+from typing import Annotated
+
+from fastapi import APIRouter, HTTPException, Path
+
+from shared.common.clock import Clock
+from shared.common.json_types import Json
+from shared.contracts import common
+from shared.contracts.base import Reason
+from shared.db.engine import TrustReader
+from shared.platform.scheduler.runner import Scheduler
+from shared.platform.service.routing import Vpd, handle
+
+StepName = Annotated[str, Path(pattern=r"^[a-z]+(-[a-z]+)*$")]
+
+
+def make_scheduler_router(scheduler: Scheduler, reader: TrustReader, clock: Clock) -> APIRouter:
+    """Return the routes."""
+    router = APIRouter(tags=["nights"])
+
+    @handle(router, common.GET_NIGHT)
+    async def get_night(vpd: Vpd, query: common.NightQuery) -> Json:
+        """Show when each of a day's steps was due and ran, and the late steps of any day."""
+        async with reader.trust(vpd) as connection:
+            return await scheduler.history.get_overview(connection, vpd, query.day or clock.today())
+
+    @handle(router, common.RUN_STEP, refusal_code=False)
+    async def run_step(vpd: Vpd, step: StepName, day: date, body: Reason) -> Json:
+        """Run a step for a day, whether or not it has already run."""
+        if step not in scheduler.steps(vpd):
+            raise HTTPException(404, "this service has no such step for that trust")
+        return await scheduler.run_manually(vpd, step, day, body.who, body.why)
+
+    return router

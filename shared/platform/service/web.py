@@ -1,0 +1,135 @@
+"""The HTTP routes common to every service, and authentication for the rest."""
+
+import asyncio
+from collections import Counter
+from collections.abc import Callable, Sequence
+
+from fastapi import APIRouter, Depends, FastAPI, Response
+from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
+from sqlalchemy import text
+from starlette.types import ASGIApp, Receive, Scope, Send
+
+from shared.common.transient_errors import get_error_code
+from shared.config import TrustConfig
+from shared.contracts import common
+from shared.db.engine import TrustReader
+from shared.errors import ConfigurationError
+from shared.platform.service.attention import make_attention_router
+from shared.platform.service.auditing import create_audit_dependency
+from shared.platform.service.authentication import create_token_guard
+from shared.platform.service.component import Component, Context
+from shared.platform.service.loops import ServiceLoops
+from shared.platform.service.resync_api import make_resync_router
+from shared.platform.service.routing import handle
+from shared.platform.service.scheduler_api import make_scheduler_router
+from shared.settings.config_source import ConfigSource
+
+
+class WakeTasksMiddleware:
+    """Middleware that calls ``wake`` after each mutating request, which may have created background work."""
+
+    def __init__(self, app: ASGIApp, wake: Callable[[], None]) -> None:
+        self._app = app
+        self._wake = wake
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Handle a request."""
+        await self._app(scope, receive, send)
+        if scope["type"] == "http" and scope["method"] not in {"GET", "HEAD"}:
+            self._wake()
+
+
+def create_http_app(
+    context: Context, component: Component, loops: ServiceLoops, follower: ConfigSource, token: str
+) -> FastAPI:
+    """Return an app with all of a service's routes. Only the routes are used; they are copied into the real app."""
+    # The API docs load third-party scripts, which must not share an origin with signed-in pages.
+    docs, redoc = ("/docs", "/redoc") if component.pages is None else (None, None)
+    app = FastAPI(title=f"ESR Bridge: {component.name}", docs_url=docs, redoc_url=redoc)
+    app.include_router(health_routes(component.name, context, loops, follower))
+    guard = component.guard or create_token_guard(token, follower.config.trusts, component.sender_routes)
+    api = create_api_router(component, context.reader, lambda: follower.config.trusts)
+    app.include_router(api, dependencies=[Depends(guard)])
+    if component.pages is not None:
+        app.mount("/", component.pages)
+    return app
+
+
+def create_api_router(
+    component: Component, reader: TrustReader, trusts: Callable[[], Sequence[TrustConfig]]
+) -> APIRouter:
+    """Return a service's own routes and the common ones, audited but without authentication."""
+    router = APIRouter(dependencies=[Depends(create_audit_dependency(component))])
+    router.include_router(component.router)
+    if component.guard is None:
+        router.include_router(make_attention_router(component, trusts))
+    if component.nights is not None:
+        router.include_router(make_scheduler_router(component.nights, reader, component.work.clock))
+    if component.retelling is not None:
+        router.include_router(make_resync_router(component.retelling, reader))
+    return router
+
+
+def health_routes(name: str, context: Context, loops: ServiceLoops, follower: ConfigSource) -> APIRouter:
+    """Return the health and metrics routes, which need no token and expose no personal data."""
+    router = APIRouter()
+
+    @handle(router, common.GET_LIVENESS)
+    async def get_liveness(response: Response) -> dict[str, object]:
+        """Whether every loop makes progress. A loop that waits for something that is down is alive."""
+        stuck = [progress.name for progress in loops.progress if progress.stuck]
+        dead = loops.ended
+        response.status_code = 503 if stuck or dead else 200
+        return {"stuck": stuck, "ended": dead}
+
+    @handle(router, common.GET_READINESS)
+    async def get_readiness(response: Response) -> dict[str, object]:
+        """Whether the database and broker are available. A trust's unavailable server is listed, with status 200."""
+        waiting = {progress.name: progress.waiting_for for progress in loops.progress if progress.waiting_for}
+        waiting |= await _check_database(context)
+        response.status_code = 503 if waiting else 200
+        settings = {f"settings {part}": ConfigurationError.code for part in follower.faults}
+        return {"waiting": waiting | loops.waits | settings}
+
+    @handle(router, common.GET_SERVING)
+    async def get_serving(response: Response) -> dict[str, object]:
+        """Whether HTTP requests can be served, which needs the database but not the broker."""
+        waiting = await _check_database(context)
+        response.status_code = 503 if waiting else 200
+        return {"waiting": waiting}
+
+    @router.get("/metrics", response_class=Response)
+    async def metrics() -> Response:
+        """Prometheus metrics of this service. A scrape runs no query, so it works while the database is unavailable."""
+        service_metrics = context.work.metrics
+        waiting = {progress.name for progress in loops.progress if progress.waiting_for}
+        stuck = {progress.name for progress in loops.progress if progress.stuck}
+        reasons = Counter(progress.waiting_for for progress in loops.progress if progress.waiting_for)
+        service_metrics.wait_codes.update(reasons)
+        for code in service_metrics.wait_codes:
+            service_metrics.loops_waiting_for.labels(name, code).set(reasons[code])
+        for progress in loops.progress:
+            service_metrics.loop_waiting.labels(name, progress.name).set(progress.name in waiting)
+            service_metrics.loop_stuck.labels(name, progress.name).set(progress.name in stuck)
+            done = service_metrics.messages_handled.labels(name, progress.name)
+            done.inc(progress.handled)
+            progress.handled = 0
+        now = context.clock.now().timestamp()
+        for queue, created_at in loops.oldest_in_flight.items():
+            service_metrics.queue_seconds.labels(name, queue).set(max(0.0, now - created_at) if created_at else 0)
+        service_metrics.settings_faults.clear()
+        for part, faults in follower.faults.items():
+            service_metrics.settings_faults.labels(part).set(len(faults))
+        return Response(generate_latest(service_metrics.registry), media_type=CONTENT_TYPE_LATEST)
+
+    return router
+
+
+async def _check_database(context: Context) -> dict[str, str]:
+    """Return the error code if the database is unavailable, otherwise an empty dict."""
+    try:
+        async with asyncio.timeout(5), context.work.reading() as connection:
+            await connection.execute(text("SELECT 1"))
+    except Exception as error:  # noqa: BLE001 - whatever it is, the database is of no use
+        return {"database": get_error_code(error)}
+    return {}

@@ -1,0 +1,122 @@
+"""Subject access export: everything that a service stores about one person.
+
+Each service lists its tables with personal data and how to find a person's rows in them. A test compares that list with
+the schema, so that a new table cannot be forgotten. Values are not masked: the caller authorises and audits access.
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import date, datetime
+from typing import Annotated, Any, Final
+
+import msgspec
+from fastapi import APIRouter, Path
+from sqlalchemy import ColumnElement, Table, select
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from shared.contracts import common
+from shared.db.engine import TrustReader
+from shared.platform.service.routing import Vpd, handle
+
+PersonId = Annotated[str, Path(min_length=1, max_length=60, pattern=r"^[^\x00]+$")]
+
+KEPT_INDEFINITELY: Final = "until the owner of the database deletes it; the bridge forgets nobody by itself"
+"""The retention of most data."""
+KEPT_WHILE_CURRENT: Final = "while it is so; replaced when something newer is known"
+"""The retention of derived data."""
+
+
+@dataclass(frozen=True, slots=True)
+class DataSubject:
+    """The person whose data is exported."""
+
+    vpd: str
+    person_id: str
+
+    @property
+    def idnumber(self) -> str:
+        """The person's idnumber in the LMS."""
+        return f"{self.vpd}-{self.person_id}"
+
+
+@dataclass(frozen=True, slots=True)
+class PersonalDataTable:
+    """A table with personal data. ``excluded_columns`` are about other people, or purely technical."""
+
+    table: Table
+    description: str
+    """The table's content in plain words."""
+    retention: str
+    condition: Callable[[DataSubject], ColumnElement[bool]]
+    """Selects a person's rows."""
+    excluded_columns: tuple[str, ...] = ()
+
+
+def by_person(table: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
+    """Find rows by the person's id."""
+    return lambda subject: table.c.person_id == subject.person_id
+
+
+def by_owner(facts: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
+    """Find facts by the person they belong to."""
+    return lambda subject: facts.c.owner == subject.person_id
+
+
+def by_deleted_key(deletions: Table, facts: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
+    """Find deletions of facts that are about the person, or of the person."""
+
+    def condition(subject: DataSubject) -> ColumnElement[bool]:
+        keys = select(facts.c.key).where(facts.c.vpd == subject.vpd, facts.c.owner == subject.person_id)
+        return deletions.c.key.in_(keys) | (deletions.c.key == subject.person_id)
+
+    return condition
+
+
+def by_idnumber(table: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
+    """Find rows by the person's LMS idnumber."""
+    return lambda subject: table.c.user_idnumber == subject.idnumber
+
+
+async def export_sections(
+    connection: AsyncConnection, vpd: str, person_id: str, tables: Sequence[PersonalDataTable]
+) -> list[dict[str, Any]]:
+    """Return ``name``, ``about``, ``kept`` and ``rows`` for each table that has rows about the person."""
+    subject, sections = DataSubject(vpd, person_id), []
+    for source in tables:
+        table = source.table
+        columns = [column for column in table.c if column.name not in ("vpd", *source.excluded_columns)]
+        query = (
+            select(*columns).where(table.c.vpd == vpd, source.condition(subject)).order_by(*table.primary_key.columns)
+        )
+        rows = [_row_to_json(dict(row)) for row in (await connection.execute(query)).mappings()]
+        if rows:
+            sections.append({"name": table.name, "about": source.description, "kept": source.retention, "rows": rows})
+    return sections
+
+
+def add_export_route(
+    router: APIRouter, service: str, reader: TrustReader, tables: Sequence[PersonalDataTable]
+) -> APIRouter:
+    """Return a service's routes plus the subject access export."""
+    combined = APIRouter()
+    combined.include_router(router)
+
+    @handle(combined, common.GET_PERSONAL_DATA, tags=["one person's file"])
+    async def get_personal_data(vpd: Vpd, person_id: PersonId) -> dict[str, Any]:
+        """Export everything that this service stores about a person, unmasked. Empty tables are left out."""
+        async with reader.trust(vpd) as connection:
+            return {"service": service, "sections": await export_sections(connection, vpd, person_id, tables)}
+
+    return combined
+
+
+def _row_to_json(row: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: _value_to_json(value) for name, value in row.items()}
+
+
+def _value_to_json(value: Any) -> Any:  # noqa: ANN401 - a column's value, as JSON
+    if isinstance(value, datetime | date):
+        return value.isoformat()
+    if isinstance(value, bytes | memoryview):
+        return bytes(value).hex()
+    return msgspec.to_builtins(value)

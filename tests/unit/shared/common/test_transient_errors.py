@@ -1,0 +1,132 @@
+"""What is waited for, and what can never succeed."""
+
+import errno
+from collections.abc import Callable
+from typing import cast
+
+import asyncpg
+import pytest
+from asyncpg.exceptions import InterfaceError as AsyncpgInterfaceError
+from sqlalchemy.exc import DBAPIError, IntegrityError, InterfaceError, OperationalError, ProgrammingError
+from sqlalchemy.exc import TimeoutError as PoolTimeoutError
+
+from shared.common.transient_errors import get_error_code, is_transient
+from shared.errors import BrokerRefusedError, BrokerUnavailableError, LmsUnavailableError, RecordError, UnroutableError
+
+closed = cast("Callable[[str], Exception]", AsyncpgInterfaceError)
+
+
+class DriverFailureError(Exception):
+    """What SQLAlchemy wraps: carries the SQLSTATE of the server."""
+
+    def __init__(self, state: str = "") -> None:
+        super().__init__()
+        self.sqlstate = state
+
+
+def database(state: str, kind: type[DBAPIError] = DBAPIError, *, invalidated: bool = False) -> DBAPIError:
+    return kind("select 1", {}, DriverFailureError(state), connection_invalidated=invalidated)
+
+
+@pytest.mark.parametrize(
+    "error",
+    [
+        BrokerUnavailableError("x"),
+        BrokerRefusedError("x"),
+        LmsUnavailableError("x"),
+        TimeoutError(),
+        ConnectionRefusedError(),
+        ConnectionResetError(),
+        PoolTimeoutError(),
+        asyncpg.ConnectionDoesNotExistError(),
+        closed("connection is closed"),
+    ],
+    ids=lambda error: type(error).__name__,
+)
+def test_what_is_down_or_slow_is_waited_for(error: Exception) -> None:
+    assert is_transient(error)
+
+
+@pytest.mark.parametrize(
+    "state", ["08006", "08001", "40001", "40P01", "53300", "53100", "55P03", "57P01", "57P03", "57014"]
+)
+def test_a_database_that_is_away_busy_or_full_is_waited_for(state: str) -> None:
+    assert is_transient(database(state))
+
+
+def test_a_lost_connection_is_waited_for_whatever_the_state_says() -> None:
+    assert is_transient(database("22001", invalidated=True))
+
+
+def test_an_operational_failure_without_a_state_is_waited_for() -> None:
+    assert is_transient(database("", OperationalError))
+
+
+@pytest.mark.parametrize(
+    ("state", "code"),
+    [
+        ("08006", "DATABASE_UNAVAILABLE"),
+        ("08P01", "DATABASE_UNAVAILABLE"),
+        ("57P01", "DATABASE_UNAVAILABLE"),
+        ("57014", "DATABASE_BUSY"),
+        ("40P01", "DATABASE_BUSY"),
+        ("55P03", "DATABASE_BUSY"),
+        ("0A000", "DATABASE_BUSY"),
+        ("53100", "DATABASE_FULL"),
+        ("25006", "DATABASE_READ_ONLY"),
+        ("42P01", "DATABASE_NOT_MIGRATED"),
+        ("42703", "DATABASE_NOT_MIGRATED"),
+        ("3F000", "DATABASE_NOT_MIGRATED"),
+        ("42501", "DATABASE_REFUSED"),
+        ("28P01", "DATABASE_REFUSED"),
+        ("3D000", "DATABASE_REFUSED"),
+        ("26000", "DATABASE_POOLING"),
+        ("42P05", "DATABASE_POOLING"),
+        ("XX000", "DATABASE_FAILED"),
+        ("58030", "DATABASE_FAILED"),
+    ],
+)
+def test_a_fault_that_no_value_can_cause_is_waited_for_with_its_reason(state: str, code: str) -> None:
+    for kind in (DBAPIError, ProgrammingError, OperationalError):
+        assert is_transient(database(state, kind))
+        assert get_error_code(database(state, kind)) == code
+
+
+def test_a_full_disk_is_no_fault_of_the_database() -> None:
+    assert get_error_code(OSError(errno.ENOSPC, "no space left on device")) == "STORAGE_UNAVAILABLE"
+    assert get_error_code(FileNotFoundError(errno.ENOENT, "no such file", "a/b")) == "STORAGE_UNAVAILABLE"
+    assert get_error_code(ConnectionRefusedError(errno.ECONNREFUSED, "refused")) == "DATABASE_UNAVAILABLE"
+
+
+@pytest.mark.parametrize("state", ["21000", "22001", "22021", "22P02", "23505", "23502", "54000"])
+def test_what_the_database_says_of_values_is_not_waited_for(state: str) -> None:
+    assert not is_transient(database(state))
+    assert not is_transient(database(state, ProgrammingError))
+    assert not is_transient(database(state, OperationalError))
+
+
+@pytest.mark.parametrize(
+    "error",
+    [
+        ValueError(),
+        KeyError("x"),
+        RecordError("R101", "x"),
+        UnroutableError("x"),
+        asyncpg.UniqueViolationError(),
+        database("", IntegrityError),
+    ],
+    ids=lambda error: type(error).__name__,
+)
+def test_what_can_never_succeed_is_not_waited_for(error: Exception) -> None:
+    assert not is_transient(error)
+
+
+def test_a_value_that_the_driver_cannot_send_is_not_waited_for() -> None:
+    """asyncpg refuses a value, such as a number too large for its column, before anything reaches the server."""
+    refused = asyncpg.DataError("invalid input for query argument $1")
+    assert not is_transient(refused)
+    assert not is_transient(DBAPIError("insert", {}, refused))
+
+
+def test_a_closed_connection_that_sqlalchemy_wraps_is_waited_for() -> None:
+    assert is_transient(InterfaceError("insert", {}, closed("connection is closed")))
