@@ -18,7 +18,7 @@ from shared.lms.products.sandbox.writer import SandboxDriver
 IN_PROCESS: Final = "in-process:"
 """``lms.url`` beginning so names the sandbox LMS's state file, relative to the one-shot folder."""
 
-TOKEN_FILE_SUFFIX: Final = ".token"
+TOKEN_FILE_SUFFIX: Final = ".token"  # noqa: S105 - part of a file name
 """The suffix of an optional file, next to the state file, with the token that this LMS accepts."""
 
 _TOKEN: Final = "in-process"  # noqa: S105 - both ends are this process

@@ -11,7 +11,7 @@ from services.competency.schema import METADATA
 from services.competency.subject_access import PERSONAL_DATA
 from shared.messaging.consumer import Consumer
 from shared.platform.bundles import unchanged_filter
-from shared.platform.republish import republisher as retelling
+from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
 from shared.platform.scheduler.runner import Scheduler
@@ -69,7 +69,7 @@ def build(context: Context) -> Component:
             BackgroundTask("compare", competency.comparer.run),
             BackgroundTask("uploads", competency.uploads.run),
             BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting),
-            BackgroundTask(retelling.JOB, republisher.run),
+            BackgroundTask(REPUBLISH_JOB, republisher.run),
         ),
         nights=scheduler,
         retelling=republisher,

@@ -13,7 +13,7 @@ from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
 from shared.esr.profile import Profile
 from shared.messaging.consumer import Consumer
-from shared.platform.republish import republisher as retelling
+from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
 from shared.platform.scheduler.runner import Scheduler
@@ -41,7 +41,7 @@ def build(context: Context) -> Component:
         jobs=(
             BackgroundTask("watch", monitor.run, seldom=True),
             BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting),
-            BackgroundTask(retelling.JOB, republisher.run),
+            BackgroundTask(REPUBLISH_JOB, republisher.run),
         ),
         nights=scheduler,
         retelling=republisher,

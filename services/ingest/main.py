@@ -34,7 +34,7 @@ from shared.config.trust_profiles import load_profiles
 from shared.lms.files.profile import completions_profile
 from shared.lms.registry import list_feeds
 from shared.messaging.consumer import Consumer
-from shared.platform.republish import republisher as retelling
+from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
 from shared.platform.scheduler.runner import Scheduler
@@ -122,7 +122,7 @@ def build(context: Context) -> Component:
             BackgroundTask("requests", requests.deliver),
             BackgroundTask("calendar", reingester.precede(calendar_monitor.run)),
             BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting),
-            BackgroundTask(retelling.JOB, republisher.run),
+            BackgroundTask(REPUBLISH_JOB, republisher.run),
         ),
         nights=scheduler,
         retelling=republisher,

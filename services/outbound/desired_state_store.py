@@ -1,7 +1,5 @@
 """Stores events as desired state, using array upserts in which the highest revision wins."""
 
-# ruff: noqa: S608 - statements are made of constants
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 

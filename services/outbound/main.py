@@ -22,7 +22,7 @@ from shared.config import TrustConfig
 from shared.config.secret_file import create_secret_reader
 from shared.config.trust_profiles import load_profiles
 from shared.messaging.consumer import Consumer
-from shared.platform.republish import republisher as retelling
+from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
 from shared.platform.scheduler.runner import Scheduler
@@ -86,7 +86,7 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
             BackgroundTask("completion-files", completions.deliver, lambda: completions.waiting),
             BackgroundTask(JOB, deliverer.run, lambda: deliverer.waiting),
             BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting),
-            BackgroundTask(retelling.JOB, republisher.run),
+            BackgroundTask(REPUBLISH_JOB, republisher.run),
         ),
         nights=scheduler,
         attention=attention.find_issues,

@@ -8,7 +8,7 @@ from services.people.schema import METADATA
 from services.people.subject_access import PERSONAL_DATA
 from shared.messaging.consumer import Consumer
 from shared.platform.bundles import unchanged_filter
-from shared.platform.republish import republisher as retelling
+from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
 from shared.platform.scheduler.runner import Scheduler
@@ -44,7 +44,7 @@ def build(context: Context) -> Component:
         jobs=(
             BackgroundTask("tick", people.tick),
             BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting),
-            BackgroundTask(retelling.JOB, republisher.run),
+            BackgroundTask(REPUBLISH_JOB, republisher.run),
         ),
         nights=scheduler,
         retelling=republisher,

@@ -43,7 +43,7 @@ class PersonRow(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def said(self) -> StoredPerson:
-        """This row as it will be loaded once stored."""
+        """The row as it will be loaded once stored."""
         return StoredPerson(self.person, self.identity, self.file_no, self.due)
 
 

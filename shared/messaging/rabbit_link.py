@@ -102,7 +102,7 @@ class Link(aio_pika.Connection):
     @property
     def deliveries(self) -> DeliveryTransportFactory:
         """The transport factory of this connection."""
-        return cast("Deliveries", self.kwargs["transport_factory"])
+        return cast("DeliveryTransportFactory", self.kwargs["transport_factory"])
 
     async def connect(self, timeout: TimeoutType = None) -> None:  # noqa: ASYNC109 - the library's signature
         """Connect. The library forgets a connection that succeeds just as the call is cancelled, and leaves it open."""

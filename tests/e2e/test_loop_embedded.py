@@ -99,7 +99,7 @@ async def test_whatever_a_broker_forgot_is_made_good_by_telling_everything_again
                 await bridge.until_idle()
             for part in bridge.components.values():
                 if part.retelling:
-                    assert await part.retelling.ask(VPD, "test", "the broker was emptied")
+                    assert await part.retelling.request(VPD, "test", "the broker was emptied")
             await bridge.until_idle()
         await _mend(bridge)
         assert await _observe(folder, bridge) == story.expected(VPD)

@@ -13,11 +13,11 @@ HASTE: Final = 200
 
 
 def hasten() -> None:
-    """Divide each pause of ours: by our names that end with EVERY, and are seconds."""
+    """Shorten our polling intervals: the module constants whose names end with INTERVAL_SECONDS."""
     for name, module in list(sys.modules.items()):
         if name.startswith(("shared.", "services.")):
             for key, value in list(vars(module).items()):
-                if key.endswith("EVERY") and isinstance(value, float):
+                if key.endswith("INTERVAL_SECONDS") and isinstance(value, float) and value >= 60:
                     setattr(module, key, value / HASTE)
 
 

@@ -11,7 +11,7 @@ from sandbox.totara.hr_import.file import ImportLog, Rows
 from sandbox.totara.state import AUTHS, USER_LIMITS, TotaraSettings
 
 Row = dict[str, str]
-Check = Callable[["_File", Row], str]
+Check = Callable[["_FileContext", Row], str]
 
 EXCEEDED: Final = "data_exceeded_length"
 

@@ -171,8 +171,10 @@ class CertificationMatcher:
         if rank.period == 0 and skill:
             return (
                 False,
-                f"{reason}, but the LMS renews it after {Period.parse(candidate.offer.period)}, ESR after "
-                f"{skill.period}",
+                (
+                    f"{reason}, but the LMS renews it after {Period.parse(candidate.offer.period)}, ESR after "
+                    f"{skill.period}"
+                ),
             )
         return True, reason
 

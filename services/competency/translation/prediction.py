@@ -58,6 +58,8 @@ def expiry_mismatch_warnings(esr_expiry: Expiry, lms_expiry: date | None) -> tup
     days = abs((lms_expiry - esr_expiry.day).days)
     gap = "1 day" if days == 1 else f"{days} days"
     return (
-        f"{RenewalCode.DATES_DIFFER} {gap} apart: the LMS shows {lms_expiry}, ESR {esr_expiry.day} "
-        f"({esr_expiry.reason}).",
+        (
+            f"{RenewalCode.DATES_DIFFER} {gap} apart: the LMS shows {lms_expiry}, ESR {esr_expiry.day} "
+            f"({esr_expiry.reason})."
+        ),
     )

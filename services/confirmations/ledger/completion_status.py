@@ -8,8 +8,10 @@ from shared.contracts.confirmation_codes.remedies import get_remedy
 
 
 def describe_status(
-    completion: Any, items: Sequence[dict[str, Any]], differences: Sequence[dict[str, Any]]
-) -> dict[str, str]:  # noqa: ANN401 - a row
+    completion: Any,  # noqa: ANN401 - a row
+    items: Sequence[dict[str, Any]],
+    differences: Sequence[dict[str, Any]],
+) -> dict[str, str]:
     """Return the state, code and next step, from the newest item and the LMS's latest report.
 
     ``completion`` is the stored completion, or None if only its items are known.
@@ -34,7 +36,7 @@ def _next_step(state: str, *, withdrawn: bool, differs: bool) -> str:
     return "a later full file of ESR shows something else; an operator compares" if differs else "nothing"
 
 
-def _unsent_status(completion: Any, *, withdrawn: bool) -> dict[str, str]:  # noqa: ANN401 - a row
+def _unsent_status(completion: Any, *, withdrawn: bool) -> dict[str, str]:
     if completion is None or withdrawn:
         return _status("withdrawn", "", "nothing; ESR was never told")
     if completion.withheld >= max(completion.revision, 1):

@@ -202,7 +202,9 @@ def _build_profile(source: Section) -> LmsProfile:
         encoding=file.one_of("encoding", _ENCODINGS, "utf-8"),
         delimiter=delimiter,
         quote=quote,
-        further_columns=cast("Further", file.one_of("further_columns", get_args(ExtraColumnPolicy), "refuse")),
+        further_columns=cast(
+            "ExtraColumnPolicy", file.one_of("further_columns", get_args(ExtraColumnPolicy), "refuse")
+        ),
         person=cast("PersonForm", source.one_of("person", get_args(PersonForm), "vpd-person_id")),
         zone=read_time_zone(times),
         formats={name: read_formats(times, name) for name in subject.times},
@@ -218,7 +220,7 @@ def _read_field(entry: Section, name: str) -> Field:
     if sum(key in entry for key in ("header", "fixed", "derived")) != 1:
         raise ConfigurationError(f"{entry.place} must have one of header, fixed and derived.")
     if "header" in entry:
-        needed = cast("Needed", entry.one_of("needed", get_args(Requirement), "column"))
+        needed = cast("Requirement", entry.one_of("needed", get_args(Requirement), "column"))
         return Field(name, header=entry.text("header"), needed=needed, aliases=entry.texts("aliases", ()))
     for key in ("needed", "aliases"):
         if key in entry:

@@ -91,7 +91,7 @@ async def test_an_acknowledgement_covers_only_what_was_there(console, history, e
         issues = await poll(console)
     assert issues == expected
     assert [
-        (matter.what, matter.number) for matter in (await console.site.needs(console.site.config.trusts)).matters
+        (matter.what, matter.number) for matter in (await console.site.fetch_issues(console.site.config.trusts)).matters
     ] == expected
 
 

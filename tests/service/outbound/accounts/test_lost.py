@@ -97,7 +97,7 @@ async def test_a_site_that_can_tell_who_is_missing_is_asked_once_a_day(
         asked.append(idnumbers)
         return [one for one in idnumbers if await driver.find_account(one) is None]
 
-    monkeypatch.setattr(SandboxDriver, "absent", absent, raising=False)
+    monkeypatch.setattr(SandboxDriver, "find_missing_accounts", absent, raising=False)
     async with bench() as outbound:
         already(outbound.lms)
         await outbound.night(FERN)

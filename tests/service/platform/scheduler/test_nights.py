@@ -535,7 +535,7 @@ async def test_a_step_that_is_being_run_is_not_run_by_hand_at_the_same_time(
     await asyncio.wait_for(worker.begun.wait(), TIMEOUT_SECONDS)
     async with another(Worker()) as second:
         with pytest.raises(DecisionError, match="being run just now"):
-            await second.nights.again(VPD, "evening", DAY, "a.nother", "in a hurry")
+            await second.nights.run_manually(VPD, "evening", DAY, "a.nother", "in a hurry")
     worker.gate.set()
     await running
 

@@ -240,8 +240,13 @@ _ACTIONS: Final[dict[str, AnyOperation]] = {
 
 
 async def _run_action(
-    context: PageRequest, action: str, fields: Json, subject: str, page: Any, field_id: str
-) -> Response:  # noqa: ANN401 - a page
+    context: PageRequest,
+    action: str,
+    fields: Json,
+    subject: str,
+    page: Any,  # noqa: ANN401 - a page
+    field_id: str,
+) -> Response:
     operation = audit_as(_ACTIONS[action].at(context.vpd), f"mappings: {action}", subject)
     try:
         await call_action(context, operation, who=context.caller.who, **fields)
