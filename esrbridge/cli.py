@@ -25,8 +25,8 @@ COMMANDS: Final = {
     "codes": "documents",
     "serve": "running",
     "compliance": "compliance",
-    "resync": "retelling",
-    "tell-again": "retelling",
+    "resync": "resync",
+    "tell-again": "resync",
 }
 """The module of each command."""
 

@@ -16,7 +16,7 @@ def pytest_addoption(parser):
 @pytest.hookimpl(tryfirst=True)  # before --random-order shuffles
 def pytest_collection_modifyitems(config, items):
     durations = _read_durations(config)
-    items.classify(key=lambda item: -durations.get(_get_file(item), 0))
+    items.sort(key=lambda item: -durations.get(_get_file(item), 0))
 
 
 def pytest_terminal_summary(terminalreporter, config):

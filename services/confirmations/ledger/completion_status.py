@@ -36,7 +36,7 @@ def _next_step(state: str, *, withdrawn: bool, differs: bool) -> str:
     return "a later full file of ESR shows something else; an operator compares" if differs else "nothing"
 
 
-def _unsent_status(completion: Any, *, withdrawn: bool) -> dict[str, str]:
+def _unsent_status(completion: Any, *, withdrawn: bool) -> dict[str, str]:  # noqa: ANN401 - a row
     if completion is None or withdrawn:
         return _status("withdrawn", "", "nothing; ESR was never told")
     if completion.withheld >= max(completion.revision, 1):

@@ -102,7 +102,7 @@ def _cheat(folder: Path) -> None:
             which = ("--reference", case["reference"])
             shell.esrbridge("completions", "settle", "FOLDER", *which, *why, *of[kind].trust)
 
-    of["barred"]._accepts("anything")  # type: ignore[attr-defined]
+    of["barred"]._set_accepted_token("anything")  # type: ignore[attr-defined]
     (folder / "secrets" / f"lms-{of['barred'].vpd}").write_text("anything")
     shell.esrbridge("once", "FOLDER", *of["barred"].now)
 

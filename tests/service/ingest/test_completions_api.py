@@ -420,16 +420,16 @@ async def test_a_batch_that_cannot_be_archived_is_not_taken(serve: Serve, tmp_pa
 DYING = """
     import asyncio, os, signal, sys
     from pathlib import Path
-    from services.ingest.arrival import keeping
+    from services.ingest.arrival import accept
     from shared.config import BridgeConfig
     from tests.service.harness import running
 
     moment, database, password, broker, files = sys.argv[1:]
-    put_file = keeping.put_file
+    write = accept.write_atomically
 
     def last_act(path, content):
         if moment == "after the archive":
-            put_file(path, content)
+            write(path, content)
         os.kill(os.getpid(), signal.SIGKILL)
 
     async def main():
@@ -438,7 +438,7 @@ DYING = """
             "ingest", database=database, password=password, broker=broker, files=Path(files), config=config
         )
         async with service as one:
-            keeping.put_file = last_act
+            accept.write_atomically = last_act
             vpd = "926" if moment == "after the archive" else "927"
             item = {"reference": "r1", "person_id": "9000001", "certification_idnumber": "FIRE"}
             item["completed_at"] = "2026-03-03T14:22:10+00:00"

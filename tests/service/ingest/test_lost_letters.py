@@ -78,7 +78,7 @@ async def test_every_dead_lettered_line_gets_its_dead_letter_back(trust: Trust) 
     report = await republish(trust)
 
     letters = await read_letters(trust)
-    lost.classify(key=lambda message: message.line)
+    lost.sort(key=lambda message: message.line)
     assert [(row.id, row.queue, row.code, row.line) for row in letters] == [
         (message.message_id, message.queue, message.code, message.line) for message in lost
     ]

@@ -96,16 +96,16 @@ class Lines:
         self.unreadable: int | None = None
         """Record at which the disk fails."""
 
-    def name_of(self, name: str) -> str:
+    def canonical_name(self, name: str) -> str:
         return name
 
     def check(self, path: Path, name: str, vpd: str) -> FileCheckResult:
         raise NotImplementedError
 
-    def people(self, path: Path, name: str) -> Iterator[Any]:
+    def read_people(self, path: Path, name: str) -> Iterator[Any]:
         raise NotImplementedError
 
-    def lines(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
+    def read_records(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
         self.threads.add(threading.get_ident())
         for number in range(start.position + 1, int(path.read_text()) + 1):
             self.read[name] += 1
@@ -167,7 +167,7 @@ async def ingest(database: str, passwords: Mapping[str, str], tmp_path: Path) ->
 @pytest.fixture
 def room(monkeypatch: pytest.MonkeyPatch) -> None:
     """As much on its way as turns bring about, which is what these tests are of."""
-    for limit in ("IN_FLIGHT", "AMONG_OTHERS"):
+    for limit in ("MAX_IN_FLIGHT", "MAX_IN_FLIGHT_SHARED"):
         monkeypatch.setattr(splitter, limit, 10 * MAX_RECORDS_PER_TURN)
 
 
@@ -200,7 +200,7 @@ async def test_a_file_that_no_longer_fits_its_profile_is_checked_again(
     def refuse(*_: object) -> Iterator[SourceLine]:
         raise FileRefusedError(FileCode.F010, "line 3 has 44 columns")
 
-    monkeypatch.setattr(ingest.source, "lines", refuse)
+    monkeypatch.setattr(ingest.source, "read_records", refuse)
     await ingest.let_in("A", 5)
     assert await ingest.splitter().run() == 0
     row = await ingest.file("A")

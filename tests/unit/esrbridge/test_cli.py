@@ -11,8 +11,8 @@ from esrbridge.cli import app
 
 HELD = """
 import importlib, sys
-from esrbridge.cli import Lazy
-Lazy()["serve"]
+from esrbridge.cli import LazyCommands
+LazyCommands()["serve"]
 importlib.import_module("services.{service}.main")
 print(*sorted({{name.split(".")[1] for name in sys.modules if name.startswith("services.")}}))
 """

@@ -206,7 +206,7 @@ async def test_who_dies_between_the_work_and_noting_it_is_replaced_at_once(
         raise Death
 
     with monkeypatch.context() as patch:
-        patch.setattr("shared.platform.scheduler.store.NightStore.finish", dies)
+        patch.setattr("shared.platform.scheduler.store.SchedulerStore.mark_done", dies)
         with pytest.raises(Death):
             await rig.nights.run()
     assert await rig.states() == {"03-02": "running", "03-03": "due"}

@@ -32,7 +32,7 @@ CLIENTS = {
     "totara": lambda transport: TotaraClient(GRAPHQL, str, transport).request(STATUS),
     "plugin by GraphQL": lambda transport: GraphqlPluginClient(TotaraClient(GRAPHQL, str, transport)).request("site"),
     "plugin by REST": lambda transport: RestPluginClient(create_moodle(transport)).request("site"),
-    "moodle": lambda transport: create_moodle(transport).ask("core_webservice_get_site_info"),
+    "moodle": lambda transport: create_moodle(transport).query("core_webservice_get_site_info"),
     "sandbox": lambda transport: SandboxDriver("https://lms.example", "token", transport).ensure_account([ZOE]),
 }
 each_client = pytest.mark.parametrize("call", CLIENTS.values(), ids=CLIENTS)

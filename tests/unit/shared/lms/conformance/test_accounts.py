@@ -228,8 +228,8 @@ async def test_a_user_name_that_somebody_else_has_is_refused_by_that_name(rig: R
     if rig.answers_at_once:
         assert answer == OperationResult("rejected", "username-taken")
     else:
-        refused = [one for one in await rig.accounts.news() if one.answer.status == "rejected"]
-        assert [(one.key, one.answer.code) for one in refused] == [(FERN.idnumber, "username-taken")]
+        refused = [one for one in await rig.accounts.fetch_deferred_results() if one.result.status == "rejected"]
+        assert [(one.key, one.result.code) for one in refused] == [(FERN.idnumber, "username-taken")]
     assert rig.seen(FERN.idnumber) is None
 
 

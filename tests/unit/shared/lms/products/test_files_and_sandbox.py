@@ -126,7 +126,7 @@ async def test_repeating_an_operation_is_harmless(port: Driver, operation: str) 
     await port.ensure_account([ZOE])
     first = await OPERATIONS[operation](port)
     again = await OPERATIONS[operation](port)
-    assert [one.taken for one in first + again] == [True, True]
+    assert [one.is_successful for one in first + again] == [True, True]
 
 
 async def test_an_achievement_without_an_end_is_taken(port: Driver) -> None:

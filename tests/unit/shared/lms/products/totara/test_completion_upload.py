@@ -328,7 +328,7 @@ async def test_evidence_the_upload_would_spoil_is_refused(site: Site, wrong: Evi
     assert site.files() == []
 
 
-STEPS: Final = ("stage", "reveal")
+STEPS: Final = ("stage", "publish")
 
 
 @pytest.mark.parametrize("taken", [True, False])
