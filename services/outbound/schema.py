@@ -124,7 +124,7 @@ COMPLETIONS: Final = Table(
     Column("file_no", BigInteger, nullable=False),
     Column("content", JSONB, nullable=False),
     # written, sent, confirmed, rejected, overdue: as its newest item; held_by_esr: ESR came to hold it by itself
-    Column("state", Text, nullable=False, comment="where it stands; see services.outbound.to_esr.decision_types"),
+    Column("state", Text, nullable=False, comment="where it stands; see services.outbound.towards_esr.terms"),
     Column("code", Text, nullable=False, server_default=""),
     Column("content_revision", BigInteger, nullable=False, server_default="0", comment="of the content"),
     Column("withdrawn", Boolean, nullable=False, server_default=false(), comment="the LMS took it back"),

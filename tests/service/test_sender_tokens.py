@@ -124,7 +124,9 @@ async def test_the_public_port_serves_only_sender_routes_and_pages(start, servic
 
 async def test_a_service_without_the_shared_token_is_not_taken_for_an_embedded_one(start, monkeypatch):
     waits = []
-    monkeypatch.setattr("services.ingest.main.ConfirmationWriter.__init__", lambda _, *arguments: waits.append(arguments[-1]))
+    monkeypatch.setattr(
+        "services.ingest.main.ConfirmationWriter.__init__", lambda _, *arguments: waits.append(arguments[-1])
+    )
     monkeypatch.setattr("services.ingest.main.ConfirmationWriter.run", lambda _: asyncio.sleep(0, 0))
     async with start("ingest", token=""):
         assert waits == [30.0]

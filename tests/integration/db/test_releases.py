@@ -167,4 +167,6 @@ async def test_a_row_that_the_last_release_writes_breaks_no_newer_rule(empty_dat
     old_rules = {tuple(one) for one in await rows_of(empty_database, _RULES)}
     old_tables = {f"{schema}.{table}" for schema, table in columns}
     new_rules = {tuple(one) for one in await rows_of(database, _RULES) if one["on_table"] in old_tables}
-    assert new_rules <= old_rules
+    # The last release leaves the new column entry_id NULL, and NULLs never conflict in a unique index.
+    assert "entry_id" not in columns["console", "deeds"]
+    assert new_rules - old_rules == {("console.deeds", "CREATE UNIQUE  ON console.deeds USING btree (vpd, entry_id)")}

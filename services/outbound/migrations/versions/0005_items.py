@@ -44,7 +44,7 @@ OUTFILES: tuple[sa.Column[Any], ...] = (
 
 STATES = (
     "waiting, written, sent, confirmed, rejected or unsendable",
-    "where it stands; see services.outbound.to_esr.decision_types",
+    "where it stands; see services.outbound.towards_esr.terms",
 )
 
 

@@ -121,7 +121,7 @@ async def test_many_connections_at_once_do_not_wait_for_each_others_database(
         put(ssh.root / one / "Out", A=b"1")
         put(files / one / "to-esr", B=b"1")
     for service, make in (("ingest", FileCollector), ("outbound", FileDeliverer)):
-        more = {"settle_seconds": 0, "would_lose": door.would_overwrite} if make is FileCollector else {}
+        more = {"settle_seconds": 0, "would_overwrite": door.would_overwrite} if make is FileCollector else {}
         job = make(
             work(service, engine_of(service, pool=6)), config(several), files, **more, pace=PollSettings(clock=now)
         )

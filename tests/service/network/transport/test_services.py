@@ -54,9 +54,9 @@ async def test_the_services_collect_and_deliver_by_themselves(ssh: Server, files
     going = outbound.build(context("outbound", engine_of("outbound"), said, files))
     assert [job.name for job in coming.jobs][:5] == [
         "collect",
+        "totara-standings",
         "moodle-completions",
         "moodle-competencies",
-        "totara-standings",
         "door",
     ]  # what comes is taken at once
 
@@ -70,7 +70,7 @@ async def test_the_services_collect_and_deliver_by_themselves(ssh: Server, files
         assert await asyncio.to_thread(wait_until, arrived, 20)
 
 
-SAMPLES = Path(__file__).parents[2] / "samples"
+SAMPLES = Path(__file__).parents[3] / "samples"
 
 
 BRIDGE = """

@@ -283,7 +283,7 @@ async def test_a_process_that_is_killed_in_the_middle_is_replaced(
 ) -> None:
     await rig.nights.run()
     clock.set(at("2026-03-02T18:00"))
-    root = Path(__file__).parents[3]
+    root = Path(__file__).parents[4]
     victim = await asyncio.create_subprocess_exec(
         sys.executable, "-c", VICTIM, database, passwords["people"],
         stdout=asyncio.subprocess.PIPE, env=os.environ | {"PYTHONPATH": str(root)},
