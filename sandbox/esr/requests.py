@@ -18,7 +18,7 @@ def read_request(name: str, content: bytes, vpd: str, now: datetime, sent_up_to:
     missed or repeated. Raises InvalidInboundFileError.
     """
     parts = check_name(name, "CSR", vpd)
-    lines = [split_record(one) for one in split_crlf_lines(content)]
+    lines = [split_record(line) for line in split_crlf_lines(content)]
     if len(lines) != 1 or len(lines[0]) != 3 or lines[0][:2] != ["HDR", name]:
         raise InvalidInboundFileError("a request is one line: HDR, its own name, a moment")
     if parts.sequence != REQUEST_SEQUENCE:
