@@ -20,6 +20,7 @@ def build_bulk_insert(
     scalars: Sequence[str] = (),
     expressions: Mapping[str, str] | None = None,
     on_conflict: Literal["fail", "ignore", "update"] = "fail",
+    keep: Sequence[str] = (),
     update_if: str = "",
     sort: bool = False,
     returning: Sequence[str] = (),
@@ -31,7 +32,8 @@ def build_bulk_insert(
         arrays: Columns whose parameter is a list with one value for each row. JSON is passed as encoded text.
         scalars: Columns whose parameter is one value for all rows.
         expressions: Columns that are set by an SQL expression.
-        on_conflict: What happens to a row whose primary key exists. "update" overwrites all the given columns.
+        on_conflict: What happens to a row whose primary key exists. "update" overwrites the given columns.
+        keep: Columns that such an update leaves as they are.
         update_if: An SQL condition for that update. The stored row is ``held`` and the new one is ``excluded``.
         sort: Write in primary key order, so that concurrent batches cannot deadlock. Not needed for sorted input.
         returning: Columns to return for each row that was written.
@@ -56,7 +58,8 @@ def build_bulk_insert(
     if on_conflict == "ignore":
         sql += f" ON CONFLICT ({_join(key)}) DO NOTHING"
     elif on_conflict == "update":
-        changes = ", ".join(f"{quote(name)} = excluded.{quote(name)}" for name in values if name not in key)
+        unchanged = {*key, *(table.c[name].name for name in keep)}
+        changes = ", ".join(f"{quote(name)} = excluded.{quote(name)}" for name in values if name not in unchanged)
         sql += f" ON CONFLICT ({_join(key)}) DO UPDATE SET {changes}" + (f" WHERE {update_if}" if update_if else "")
     if returning:
         sql += f" RETURNING {_join(returning)}"

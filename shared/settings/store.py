@@ -10,8 +10,9 @@ from sqlalchemy import delete, func, insert, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.db import locks
+from shared.db.bulk import build_bulk_insert
 from shared.settings.merging import StoredPart, Value
-from shared.settings.schema import REMOVALS
+from shared.settings.schema import FAULTS, REMOVALS
 
 Lease = tuple[str, int]
 """A part and its revision."""
@@ -154,8 +155,11 @@ _DELETE_FAULTS: Final = text(
     f"OR CAST(:prune AS boolean) AND NOT {_LEASED.format(part='f.part', revision=FAULT_LEASE)})"
 )
 
-_UPSERT_FAULTS: Final = text(
-    "INSERT INTO settings.faults AS held (part, faults, since) SELECT t.part, CAST(t.faults AS jsonb), now() "
-    "FROM unnest(CAST(:part AS text[]), CAST(:faults AS text[])) AS t(part, faults) "
-    "ON CONFLICT (part) DO UPDATE SET faults = excluded.faults WHERE held.faults <> excluded.faults"
+_UPSERT_FAULTS: Final = build_bulk_insert(
+    FAULTS,
+    ("part", "faults"),
+    expressions={"since": "now()"},
+    on_conflict="update",
+    keep=("since",),
+    update_if="held.faults <> excluded.faults",
 )

@@ -31,6 +31,9 @@ async def test_rows_are_inserted_ignored_or_updated_by_primary_key(database: str
         on_conflict="update",
         update_if="held.revision < excluded.revision",
     )
+    keep_state = build_bulk_insert(
+        THINGS, ("user", "revision", "state"), scalars=("vpd",), on_conflict="update", keep=("state",)
+    )
     engine = make_engine(database, name="bulk")
     try:
         async with engine.begin() as connection:
@@ -41,6 +44,9 @@ async def test_rows_are_inserted_ignored_or_updated_by_primary_key(database: str
             await connection.execute(upsert, rows | {"revision": [1, 3], "data": ["[1]", "[3]"]})
             stored = await connection.execute(select(THINGS).order_by(THINGS.c.user))
             assert stored.all() == [("901", "a", 3, [3], "changed"), ("901", "b", 2, None, None)]
+            await connection.execute(keep_state, rows | {"revision": [7, 7], "state": ["new", "new"]})
+            stored = await connection.execute(select(THINGS.c.revision, THINGS.c.state).order_by(THINGS.c.user))
+            assert stored.all() == [(7, "changed"), (7, None)]
     finally:
         await engine.dispose()
 

@@ -7,7 +7,8 @@ from sqlalchemy import select, text
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.schema import MOODLE_READS
+from services.ingest.schema import MOODLE_COMPLETIONS, MOODLE_READS
+from shared.db.bulk import build_bulk_insert
 from shared.lms.reader_port import ReportProgress, ReportRow
 
 
@@ -49,26 +50,27 @@ async def record_ingested(connection: AsyncConnection, vpd: str, seconds: Mappin
 
 
 def _columns(rows: Sequence[ReportRow]) -> dict[str, Any]:
-    return {"user": [row.user for row in rows], "course": [row.course for row in rows]}
+    return {"user_idnumber": [row.user for row in rows], "course_idnumber": [row.course for row in rows]}
 
 
 _UNSEEN: Final = text(
-    "SELECT r.user_idnumber, r.course_idnumber, r.shown FROM unnest(CAST(:user AS text[]), CAST(:course AS text[]), "
+    "SELECT r.user_idnumber, r.course_idnumber, r.shown FROM unnest(CAST(:user_idnumber AS text[]), CAST(:course_idnumber AS text[]), "
     "CAST(:shown AS text[])) AS r(user_idnumber, course_idnumber, shown) WHERE NOT EXISTS (SELECT FROM "
     "ingest.moodle_completions c WHERE (c.vpd, c.user_idnumber, c.course_idnumber, c.shown) = "
     "(:vpd, r.user_idnumber, r.course_idnumber, r.shown)) ORDER BY 1, 2, 3"
 )
 
 _INGESTED: Final = text(
-    "SELECT c.user_idnumber, c.course_idnumber, c.second FROM unnest(CAST(:user AS text[]), CAST(:course AS text[]), "
+    "SELECT c.user_idnumber, c.course_idnumber, c.second FROM unnest(CAST(:user_idnumber AS text[]), CAST(:course_idnumber AS text[]), "
     "CAST(:second AS bigint[])) AS r(user_idnumber, course_idnumber, second) JOIN ingest.moodle_completions c "
     "USING (user_idnumber, course_idnumber, second) WHERE c.vpd = :vpd"
 )
 
-_UPSERT_COMPLETIONS: Final = text(
-    "INSERT INTO ingest.moodle_completions (vpd, user_idnumber, course_idnumber, second, shown, file) "
-    "SELECT :vpd, r.*, :file FROM unnest(CAST(:user AS text[]), CAST(:course AS text[]), CAST(:second AS bigint[]), "
-    "CAST(:shown AS text[])) AS r(user_idnumber, course_idnumber, second, shown) "
-    "ORDER BY r.user_idnumber, r.course_idnumber, r.second "
-    "ON CONFLICT (vpd, user_idnumber, course_idnumber, second) DO UPDATE SET shown = excluded.shown"
+_UPSERT_COMPLETIONS: Final = build_bulk_insert(
+    MOODLE_COMPLETIONS,
+    ("user_idnumber", "course_idnumber", "second", "shown"),
+    scalars=("vpd", "file"),
+    on_conflict="update",
+    keep=("file",),
+    sort=True,
 )
