@@ -4,12 +4,12 @@
 namespace local_esrbridge;
 
 /**
- * Accounts of many people at once.
+ * Looks up accounts in bulk.
  */
 final class accounts {
 
     /**
-     * Tells which accounts are there.
+     * Returns which accounts exist.
      *
      * @param array $input rows: ID numbers
      * @return array for each row whether an account has it

@@ -8,7 +8,7 @@ use core_external\external_function_parameters;
 use core_external\external_value;
 
 /**
- * The way in: one function, whose input is JSON, because a form loses what exceeds PHP's limit of variables.
+ * The entry point: one function that takes JSON, because PHP drops form fields beyond max_input_vars.
  */
 final class external extends external_api {
 

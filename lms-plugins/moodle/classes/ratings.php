@@ -7,12 +7,12 @@ use core_competency\api;
 use core_competency\competency;
 
 /**
- * Competency ratings of many people at once. What is to be rated, and what is noted, the bridge decides.
+ * Reads and writes competency ratings in bulk. The bridge decides the ratings and their notes.
  */
 final class ratings {
 
     /**
-     * Tells how people are rated.
+     * Returns users' current ratings.
      *
      * @param array $input framework: its id; rows: [{user, competency}], both by ID number
      * @return array for each row [{user, suspended, competency, grades, notes}]: ids, 0 where there is none and -1

@@ -13,7 +13,7 @@ $functions = [
     ],
 ];
 
-// Everything the bridge calls, so that nobody has to pick the functions one by one.
+// Every function that the bridge calls, so that administrators need not add them one by one.
 $services = [
     'ESR Bridge' => [
         'shortname' => 'esrbridge',

@@ -6,7 +6,7 @@ namespace local_esrbridge;
 defined('MOODLE_INTERNAL') || die();
 
 /**
- * Accounts by what is known of a person. Upper and lower case are alike in user names, addresses and profile fields.
+ * Finds accounts by a person's identifiers. User names, e-mail addresses and profile fields ignore case.
  */
 final class accounts {
 
@@ -15,7 +15,7 @@ final class accounts {
     const SHOWN = 'id, idnumber, username, email, firstname, lastname, middlename, auth, suspended, totarasync';
 
     /**
-     * Returns every account that has one of the given keys, each once.
+     * Returns each account that has any of the given keys, without duplicates.
      *
      * @param array $input lists ids, idnumbers, usernames, emails, and fields: [{shortname, values}]
      */
@@ -68,7 +68,7 @@ final class accounts {
     }
 
     /**
-     * Returns ids of users who have one of the values in a profile field; blanks within it do not count.
+     * Returns the ids of users who have one of the values in a profile field, ignoring spaces.
      */
     private static function with_value(string $shortname, array $values): array {
         global $DB;

@@ -13,7 +13,7 @@ final class certifications {
     const RENEWALS = [1 => 'completion', 2 => 'expiry', 3 => 'fixed'];
 
     /**
-     * Lists every certification that has an ID number, with its terms.
+     * Lists every certification that has an ID number, with its renewal settings.
      */
     public static function all(array $input): array {
         global $DB;

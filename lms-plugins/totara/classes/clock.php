@@ -6,12 +6,12 @@ namespace local_esrbridge;
 defined('MOODLE_INTERNAL') || die();
 
 /**
- * Days as the site understands them. The bridge sends and gets days as YYYY-MM-DD and moments as ISO 8601.
+ * Converts dates in the site's time zone. The bridge uses YYYY-MM-DD for dates and ISO 8601 for timestamps.
  */
 final class clock {
 
     /**
-     * Returns the first second of a day in the site's time zone, 0 where the text is no day of the calendar.
+     * Returns the first second of a day in the site's time zone, or 0 if the text is not a valid date.
      */
     public static function midnight(string $day): int {
         if (!preg_match('/^(\d{4})-(\d{2})-(\d{2})$/', $day, $part) || !checkdate($part[2], $part[3], $part[1])) {
@@ -21,14 +21,14 @@ final class clock {
     }
 
     /**
-     * Returns the day of a moment; nothing for 0, which is how Totara writes that there is none.
+     * Returns the date of a timestamp; empty for 0, which Totara stores for "not set".
      */
     public static function day(int $time): string {
         return $time > 0 ? self::at($time)->format('Y-m-d') : '';
     }
 
     /**
-     * Returns a moment with its offset; nothing for 0.
+     * Formats a timestamp with its UTC offset; empty for 0.
      */
     public static function moment(int $time): string {
         return $time > 0 ? self::at($time)->format('Y-m-d\TH:i:sP') : '';

@@ -6,20 +6,20 @@ namespace local_esrbridge;
 defined('MOODLE_INTERNAL') || die();
 
 /**
- * Completions of certifications, recorded by the product's own import.
+ * Records certification completions through Totara's own import.
  *
- * The import has traps, each of which is looked for first: a date that is current already, beside a newer one, destroys
- * the data of others in the batch; for somebody whose certification has expired any date certifies, and the next cron
- * ends it again; and without their last expiry, renewals are counted from the wrong day.
+ * Three pitfalls of the import are checked first. A date that is already current, together with a newer one, corrupts
+ * other users' data in the batch. Any date certifies a user whose certification has expired, and the next cron run
+ * expires it again. Without the user's last expiry date, renewals are counted from the wrong day.
  */
 final class completions {
 
     /**
-     * Records completions. Of several of one person and certification, the oldest goes first.
+     * Records completions. Several for the same user and certification are imported oldest first.
      *
      * @param array $input rows: [{user, certification, completed_on}], by ID numbers
      * @return array outcomes in the order of the rows: [{outcome, code, expires_on}]; the outcome is certified, history
-     *     (kept as an earlier one), held (it was there) or refused
+     *     (stored as an earlier completion), held (already recorded) or refused
      */
     public static function record(array $input): array {
         self::need_libraries();
@@ -45,7 +45,7 @@ final class completions {
     }
 
     /**
-     * Takes completions back. An earlier one that still counts stands again; else the person is assigned.
+     * Withdraws completions. An earlier one that is still valid becomes current; otherwise the user is "assigned".
      *
      * @param array $input rows as for record
      * @return array outcomes: withdrawn, absent or refused
@@ -74,9 +74,9 @@ final class completions {
     }
 
     /**
-     * Finds users and certifications; rows for which there is none get their outcome.
+     * Looks up users and certifications, and sets the outcome of rows that name an unknown one.
      *
-     * @return \stdClass[] user, program, time and day, by the place of the row
+     * @return \stdClass[] user, program, time and day, by row index
      */
     private static function resolve(array $rows, array &$outcomes): array {
         $users = people::by_idnumber(array_column($rows, 'user'));
@@ -111,7 +111,7 @@ final class completions {
     }
 
     /**
-     * Imports rows of which no two are about the same person and certification.
+     * Imports rows that each have a different user and certification.
      */
     private static function take(array $rows): array {
         $outcomes = $batch = [];
@@ -136,9 +136,9 @@ final class completions {
     }
 
     /**
-     * Looks where a person stands, and says what would become of a completion without or against the import.
+     * Checks the user's status to decide whether a completion can safely be imported.
      *
-     * @return array the outcome, or null where it is to be imported, and the due date to import it with
+     * @return array the outcome (null if the row should be imported) and the due date to import it with
      */
     private static function foresee(\stdClass $row): array {
         $terms = $row->program;
@@ -154,7 +154,7 @@ final class completions {
         if ($stands && $current->timecompleted > $row->time) {
             return [null, '']; // It goes to the history, where it does no harm.
         }
-        // Of an expired certification only this is left of the last expiry, from which the next one counts.
+        // For an expired certification this is the only record of the last expiry, which the next one counts from.
         $due = $state == CERTIFCOMPLETIONSTATE_EXPIRED && $program->timedue > 0 ? $program->timedue : 0;
         try {
             $base = get_certiftimebase($terms->recertifydatetype, $stands ? $current->baselinetimeexpires : 0, $row->time,
@@ -174,7 +174,7 @@ final class completions {
     }
 
     /**
-     * Returns earlier completions of the row's day.
+     * Returns the history records that have the row's date.
      */
     private static function earlier(\stdClass $row): array {
         global $DB;
@@ -185,7 +185,7 @@ final class completions {
     }
 
     /**
-     * Says what the site holds of a row after the import.
+     * Returns a row's outcome from what the site has stored after the import.
      */
     private static function found(\stdClass $row): array {
         [$current] = certif_load_completion($row->program->id, $row->user->id, false);
@@ -214,7 +214,7 @@ final class completions {
     }
 
     /**
-     * Puts the newest earlier completion that still counts in the place of the current one, or none.
+     * Replaces the current completion with the newest earlier one that is still valid, if any.
      */
     private static function stand_back(\stdClass $current, \stdClass $program, string $reason): bool {
         global $DB;

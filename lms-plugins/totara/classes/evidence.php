@@ -8,10 +8,10 @@ defined('MOODLE_INTERNAL') || die();
 use totara_evidence\models\evidence_item;
 
 /**
- * Evidence: training that stands for no certification, in the form the product's own import gives it.
+ * Stores training that has no certification as evidence, in the same form as Totara's own import.
  *
- * The import makes another item each time. So an item is looked for by the reference it was made with, and one that
- * says something else by now is replaced.
+ * The import creates a new item every time. So an item is first looked up by its reference, and is replaced if its
+ * details have changed.
  */
 final class evidence {
 
@@ -51,7 +51,7 @@ final class evidence {
     }
 
     /**
-     * Takes evidence back by its reference.
+     * Withdraws evidence by its reference.
      *
      * @param array $input rows: [{user, reference}]
      * @return array outcomes: withdrawn, absent or refused
@@ -69,7 +69,7 @@ final class evidence {
     }
 
     /**
-     * Does the work for the rows whose users are there; users and rows come by place.
+     * Runs the callback for the rows whose user exists. Users and rows are keyed by row index.
      */
     private static function each(array $input, callable $work): array {
         $rows = operations::rows($input, ['user', 'reference', 'name', 'completed_on', 'expires_on']);
@@ -90,7 +90,7 @@ final class evidence {
     }
 
     /**
-     * The import has no place for an expiry, so the name tells it.
+     * The import has no expiry field, so the expiry date goes into the name.
      */
     private static function name(array $row): string {
         $until = $row['expires_on'] === '' ? '' : " (until {$row['expires_on']})";

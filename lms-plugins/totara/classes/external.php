@@ -9,7 +9,7 @@ global $CFG;
 require_once($CFG->libdir . '/externallib.php');
 
 /**
- * The way in over REST web services, for sites without an external GraphQL API.
+ * The REST web service entry point, for sites without the external GraphQL API.
  */
 final class external extends \external_api {
 

@@ -6,10 +6,10 @@ namespace local_esrbridge;
 defined('MOODLE_INTERNAL') || die();
 
 /**
- * The product's own import of completion records, given rows instead of a file and awaited instead of left to cron.
+ * Runs Totara's completion import synchronously on rows, without a file or cron.
  *
- * What an administrator chose on the upload form holds for the whole site; here our own choices hold, for this request
- * alone. A batch is known to the import by the second it came in, so each has a second to itself.
+ * The options that an administrator chose on the upload form are site-wide; they are overridden for this request
+ * only. The import identifies a batch by its upload time in seconds, so each batch needs its own second.
  */
 final class import {
 
@@ -22,9 +22,9 @@ final class import {
     ];
 
     /**
-     * Imports rows; where that fails as a whole, row by row, so that one keeps nobody else back.
+     * Imports rows. If the batch fails, they are imported one by one, so that a bad row does not block the others.
      *
-     * @return string[] the code of each refusal, nothing where there was none, by the keys of the rows
+     * @return string[] an error code for each row, empty on success, with the keys of the rows
      */
     public static function each(array $rows, bool $asevidence): array {
         if (!$rows) {
@@ -47,12 +47,12 @@ final class import {
     }
 
     /**
-     * Imports rows, all or none.
+     * Imports rows atomically.
      *
      * @param array $rows username, certificationshortname, certificationidnumber, completiondate, duedate; by any key
-     * @param bool $asevidence whether they stand for no certification
-     * @return \stdClass[] the rows as the import left them, by the same keys
-     * @throws \Throwable what the import threw; nothing was done then
+     * @param bool $asevidence whether to import them as evidence
+     * @return \stdClass[] the rows after the import, with the same keys
+     * @throws \Throwable if the import fails; nothing is changed
      */
     private static function run(array $rows, bool $asevidence): array {
         global $CFG, $DB, $USER;
@@ -61,7 +61,7 @@ final class import {
         $plugin = 'totara_completionimport_certification';
         $before = [$CFG->forced_plugin_settings[$plugin] ?? null, $USER->timezone];
         $CFG->forced_plugin_settings[$plugin] = self::SETTINGS + ['create_evidence' => $asevidence ? '1' : '0'];
-        $USER->timezone = '99'; // A date becomes midnight where the user is: the site's zone is meant.
+        $USER->timezone = '99'; // Dates become midnight in the user's zone; 99 is the site's zone.
         $transaction = $DB->start_delegated_transaction();
         try {
             $done = self::import($rows, $asevidence);
@@ -95,7 +95,7 @@ final class import {
             \totara_program\progress\program_progress_cache::purge_progressinfo_caches();
         }
         if ($DB->count_records(self::TABLE, ['timecreated' => $second]) !== count($rows)) {
-            // Somebody uploaded a file in this second, and its rows were taken for ours.
+            // An administrator uploaded a file in the same second, and its rows were mixed with ours.
             throw new \moodle_exception('busy', 'local_esrbridge');
         }
         if (isset($DB->get_columns(self::TABLE)['processed'])) {

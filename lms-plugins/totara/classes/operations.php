@@ -6,11 +6,11 @@ namespace local_esrbridge;
 defined('MOODLE_INTERNAL') || die();
 
 /**
- * What the bridge may ask for, by name. Both ways in (GraphQL and REST) end here.
+ * The operations that the bridge may call, by name. Both entry points (GraphQL and REST) use this class.
  */
 final class operations {
 
-    /** The version of the questions and answers. A bridge refuses to work with an older one than it needs. */
+    /** The version of the requests and responses. The bridge rejects a version older than it needs. */
     const PROTOCOL = 1;
 
     const CAPABILITY = 'local/esrbridge:exchange';
@@ -29,7 +29,7 @@ final class operations {
     ];
 
     /**
-     * Carries out an operation for the user who asks.
+     * Runs an operation as the current user.
      *
      * @param string $name
      * @param array $input
@@ -62,11 +62,11 @@ final class operations {
     }
 
     /**
-     * Does some work while nobody else does the same.
+     * Runs a callback under a lock.
      *
      * @param string $purpose
      * @param callable $work
-     * @return mixed what the work returns
+     * @return mixed the callback's result
      */
     public static function alone(string $purpose, callable $work) {
         $lock = \core\lock\lock_config::get_lock_factory('local_esrbridge')->get_lock($purpose, 20);

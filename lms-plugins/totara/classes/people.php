@@ -6,12 +6,12 @@ namespace local_esrbridge;
 defined('MOODLE_INTERNAL') || die();
 
 /**
- * Users by the ID numbers the bridge has given them.
+ * Finds users by the ID numbers that the bridge assigned.
  */
 final class people {
 
     /**
-     * Returns users by ID number; one that two of them have is nobody's.
+     * Returns users by ID number. An ID number that two users share matches neither.
      */
     public static function by_idnumber(array $idnumbers): array {
         global $DB;

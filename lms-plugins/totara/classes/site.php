@@ -6,7 +6,7 @@ namespace local_esrbridge;
 defined('MOODLE_INTERNAL') || die();
 
 /**
- * What the plugin is and what it may do here.
+ * Reports the plugin's version and permissions.
  */
 final class site {
 
@@ -22,7 +22,7 @@ final class site {
     }
 
     /**
-     * Returns codes of what keeps the plugin from working; docs/lms-totara.md of the bridge says what to do.
+     * Returns the codes of problems that stop the plugin working. The bridge's docs/lms-totara.md explains each.
      */
     private static function lacks(): array {
         $lacks = [];

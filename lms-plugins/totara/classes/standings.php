@@ -6,24 +6,24 @@ namespace local_esrbridge;
 defined('MOODLE_INTERNAL') || die();
 
 /**
- * Who stands where with each certification, told as changes since a cursor.
+ * A change feed of each user's certification status, read with a cursor.
  *
- * Totara's own times of change tell of neither an opened window nor a removed record, and are set before a transaction
- * ends; by them, changes would be lost. So what was told is kept, and compared with what is: a difference gets a new,
- * higher id. Only one call compares at a time, so ids become visible in their order.
+ * Totara's modification times miss opened windows and deleted records, and are set before the transaction commits, so
+ * polling them would lose changes. Instead, the last reported state is stored and compared with the current one, and
+ * each difference gets a new, higher id. Only one call compares at a time, so ids become visible in order.
  */
 final class standings {
 
     const MOST = 2000;
 
-    /** Seconds for which a cursor is known; with an older one everything is told anew. */
+    /** Seconds for which a cursor stays valid. An older cursor restarts the feed. */
     const REMEMBERED = 400 * DAYSECS;
 
     /**
      * Returns the next changes.
      *
-     * @param array $input cursor (nothing at first), prefix of users' ID numbers, limit
-     * @return array items, cursor for the next call, more, and restarted: the cursor was not known (any more)
+     * @param array $input cursor (empty on the first call), prefix of users' ID numbers, limit
+     * @return array items, cursor for the next call, more, and restarted: the cursor was unknown or has expired
      */
     public static function since(array $input): array {
         $limit = min(self::MOST, max(1, (int) ($input['limit'] ?? self::MOST)));
@@ -45,7 +45,7 @@ final class standings {
     }
 
     /**
-     * Notes every difference between what was told and what is.
+     * Records every difference between the last reported state and the current one.
      */
     public static function compare(): void {
         global $DB;
@@ -60,7 +60,7 @@ final class standings {
     }
 
     /**
-     * Returns the id a cursor stands for. Null: it is not known here, as when the site's database was restored.
+     * Returns the id in a cursor, or null if the cursor is unknown, for example after a database restore.
      */
     private static function place(string $cursor): ?int {
         global $DB;
@@ -97,7 +97,7 @@ final class standings {
     }
 
     /**
-     * Puts rows of a query in the place of what was told, under new ids; returns how many.
+     * Replaces the last reported rows with those of a query, under new ids. Returns their number.
      */
     private static function take(string $sql): int {
         global $DB;
@@ -132,7 +132,7 @@ final class standings {
     }
 
     /**
-     * Where people stand now, as far as it differs from what was told, in the words of the bridge.
+     * Selects current statuses that differ from the last reported ones, using the bridge's status names.
      */
     private static function changed_sql(): string {
         $status = "CASE WHEN c.renewalstatus = 1 THEN 'window-open' WHEN c.renewalstatus = 2 THEN 'expired'
@@ -153,7 +153,7 @@ final class standings {
     }
 
     /**
-     * What was told of people who stand nowhere any more: they are not assigned, or have another ID number or none.
+     * Selects reported rows whose user is no longer assigned, or whose ID number has changed or been removed.
      */
     private static function gone_sql(): string {
         return "SELECT s.userid, s.certifid, s.useridnumber, s.certifidnumber, 'gone' AS status, 0 AS timecompleted,
@@ -167,7 +167,7 @@ final class standings {
     }
 
     /**
-     * Earlier completions that were not told; one may be kept with more than one expiry, of which the last counts.
+     * Selects history records not yet reported. If one is stored with several expiry dates, the latest counts.
      */
     private static function history_sql(): string {
         return "SELECT h.userid, h.certifid, u.idnumber AS useridnumber, p.idnumber AS certifidnumber,

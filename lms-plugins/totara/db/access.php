@@ -8,6 +8,6 @@ $capabilities = [
         'riskbitmask' => RISK_PERSONAL | RISK_DATALOSS,
         'captype' => 'write',
         'contextlevel' => CONTEXT_SYSTEM,
-        'archetypes' => [], // Given to the bridge's service account alone.
+        'archetypes' => [], // Granted only to the bridge's service account.
     ],
 ];

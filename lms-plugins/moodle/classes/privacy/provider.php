@@ -4,7 +4,7 @@
 namespace local_esrbridge\privacy;
 
 /**
- * The plugin keeps nothing: what it writes belongs to Moodle's competencies.
+ * The plugin stores no data. What it writes belongs to Moodle's competencies.
  */
 final class provider implements \core_privacy\local\metadata\null_provider {
 

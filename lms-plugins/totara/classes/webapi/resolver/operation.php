@@ -10,7 +10,7 @@ use core\webapi\middleware\require_authenticated_user;
 use local_esrbridge\operations;
 
 /**
- * A question of the external GraphQL API that is the operation of the same name.
+ * An external GraphQL resolver that runs the operation of the same name.
  */
 trait operation {
 
