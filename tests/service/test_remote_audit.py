@@ -1,0 +1,38 @@
+"""A command against a running service leaves an audit entry in the console, by way of RabbitMQ."""
+
+import json
+
+import pytest
+from sqlalchemy import insert, select
+
+from services.console.schema import AUDIT_EVENTS
+from services.people.schema import PEOPLE
+from shared.db.engine import make_engine
+from tests.service.harness import listening
+from tests.support.waiting import eventually
+
+PERSON = {"person_id": "1", "state": "employee", "ni_number": "QQ123456C"}
+
+
+@pytest.fixture
+async def engine(module_database):
+    engine = make_engine(module_database, name="test")
+    yield engine
+    await engine.dispose()
+
+
+async def test_people_show_is_audited_only_when_it_reveals(serve, engine, monkeypatch):
+    monkeypatch.setenv("LOGNAME", "sam")
+    async with engine.begin() as connection:
+        row = {"vpd": "991", "person_id": "1", "state": "employee", "revision": 1, "file_no": 1, "person": PERSON}
+        await connection.execute(insert(PEOPLE), row)
+
+    async def read_audit():
+        async with engine.connect() as connection:
+            return [(entry.vpd, entry.who, entry.deed) for entry in await connection.execute(select(AUDIT_EVENTS))]
+
+    async with serve("console"), serve("people") as people, listening(people) as address:
+        (masked,) = json.loads(await address.run("people show", "1", "--trust", "991"))
+        (revealed,) = json.loads(await address.run("people show", "1", "--trust", "991", "--reveal"))
+        assert (masked["ni_number"], revealed["ni_number"]) == ("***", "QQ123456C")
+        assert await eventually(read_audit, bool) == [("991", "sam", "revealed a person")]
